@@ -208,11 +208,15 @@ extension Log {
             || now.milliseconds(since: created).magnitude >= settings.segmentAgeMax.magnitude
     }
 
-    /// Closes the active segment if it has records and is older than the settings allow.
+    /// Closes the active segment if it has records and is older than the settings allow, or if all
+    /// its records have expired.
     public func rollIfOld(now: Timestamp) throws(LogError) {
-        guard state == .open, nextOffset > active.baseOffset, regions.isEmpty, segmentIsOld(now)
+        guard state == .open, nextOffset > active.baseOffset, regions.isEmpty,
+            segmentIsOld(now) || activeSegmentIsExpired(now)
         else { return }
         try roll(now: now)
+        // The log start may have passed the segment while it was active.
+        collectRemovable()
     }
 
     /// Closes the active segment and begins the next one, whose header states the size of the

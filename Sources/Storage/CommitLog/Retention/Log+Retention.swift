@@ -63,6 +63,20 @@ extension Log {
         return max(start, logStartOffset)
     }
 
+    /// Whether retention would remove the active segment next if it were closed.
+    ///
+    /// Earlier segments must be gone, so that records with old timestamps cannot cause a new segment
+    /// with each check. Without a usable timestamp the segment's creation time counts; the records'
+    /// retention time then begins when the segment is closed.
+    func activeSegmentIsExpired(_ now: Timestamp) -> Bool {
+        guard let age = settings.retentionAge, logStartOffset >= active.baseOffset else {
+            return false
+        }
+        let stated = active.builder.maxTimestampOrNone
+        let newest = stated == .none || stated > now ? active.header.created : stated
+        return now.milliseconds(since: newest) > age
+    }
+
     /// The time from which the age of a closed segment is measured.
     private func newestTime(of number: Int, _ now: Timestamp) -> Timestamp {
         let stated = closed[number].maxTimestamp
@@ -82,7 +96,8 @@ extension Log {
         return now
     }
 
-    func moveLogStart(to offset: Offset) {
+    /// Raises the log start offset, at most to the high watermark.
+    package func moveLogStart(to offset: Offset) {
         guard offset > logStartOffset else { return }
         precondition(offset <= highWatermark, "log start beyond the high watermark")
         logStartOffset = offset
@@ -102,6 +117,7 @@ extension Log {
             count += 1
         }
         closed.removeFirst(count)
+        if count > 0 { checkpointIsDue = true }
     }
 
     /// Whether all entries of a closed segment are committed, including those without records.
@@ -132,12 +148,14 @@ extension Log {
         }
     }
 
-    /// The files of removed segments, once the new log start offset is durable; `nil` if there are
-    /// none.
+    /// The files of removed segments, once the new log start offset and a later segment are durable;
+    /// `nil` if there are none.
     ///
     /// Any thread may run the removal; deleting large files takes time.
     public func takeRemoval() -> SegmentRemoval? {
-        let ready = removable.prefix { $0.end <= durableLogStart }
+        // Only a checkpoint in a later segment proves that a crash leaves the log with a segment.
+        let durable = min(durableLogStart, lastCheckpoint?.segment ?? .zero)
+        let ready = removable.prefix { $0.end <= durable }
         guard state == .open, !ready.isEmpty else { return nil }
         removable.removeFirst(ready.count)
         return SegmentRemoval(
