@@ -66,18 +66,16 @@ extension ReplicaNode {
 
     /// Begins new segments, removes old ones, and retries syncs that lacked disk space.
     private func keepHouse() {
-        let countsAge = clocks.error(at: now) == nil
         for replica in sortedReplicas {
             replica.log.ageProducers(at: now.milliseconds)
             do throws(LogError) {
                 try replica.log.rollIfOld(now: now.wall)
-                let start = replica.log.logStartOffset
-                call(replica) { $0.applyRetention(countsAge: countsAge, into: &$1) }
-                if replica.log.logStartOffset != start { noteChanged(replica) }
             } catch {
                 outputs.append(.event(replica, .housekeepingFailed(error)))
             }
-            if replica.log.needsBackgroundSync { schedule(replica) }
         }
+        // Also after a failed roll: retention is what makes room on a full disk.
+        checkRetention()
+        for replica in sortedReplicas where replica.log.needsBackgroundSync { schedule(replica) }
     }
 }

@@ -63,6 +63,9 @@ public final class ReplicaNode {
         public var copyBytesPerSecond: Int?
         /// The interval at which logs begin new segments and remove old ones.
         public var housekeepingMilliseconds: Int64 = 5000
+        /// Whether retention waits until the owner has confirmed that the logs' settings are current:
+        /// see ``Output/expired(_:)``.
+        public var confirmsRetention = false
 
         /// Creates settings with defaults.
         public init(node: UInt64, cluster: UInt64, incarnation: UInt64) {
@@ -82,6 +85,9 @@ public final class ReplicaNode {
         case read(EntryRead)
         /// Delete the files of old segments on another thread.
         case remove(Replica, SegmentRemoval)
+        /// Bring the logs' settings up to date with every change that was acknowledged before this
+        /// output; then call ``applyRetention(to:)``. If the owner cannot, the output recurs.
+        case expired([ExpiredRecords])
         /// Publish the log's snapshot; the role may have changed too, and batches that wait may be
         /// taken now.
         case changed(Replica)

@@ -62,21 +62,34 @@ extension Replica {
         log.logStartOffset >= offset && (!sharesStart || log.agreedStart >= offset)
     }
 
-    /// Removes segments that exceed the retention settings, or has the group remove them.
+    /// The offset up to which the retention settings delete records; `nil` if they delete none, or if
+    /// another replica decides.
     ///
-    /// Removes only committed entries. A leader keeps entries that its slowest live follower lacks,
+    /// Covers only committed entries. A leader keeps entries that its slowest live follower lacks,
     /// up to a limit, so that a follower that is slightly behind does not have to reset its log.
     ///
     /// - Parameter countsAge: Whether segments are removed for their age.
-    func applyRetention(countsAge: Bool, into outputs: inout [ReplicaOutput]) {
-        if !sharesStart {
-            log.applyRetention(now: now, countsAge: countsAge)
-        } else if raft.isReady {
-            let end = log.expiredEnd(
-                now: now, keepingFrom: firstNeeded, countsAge: countsAge)
-            if end > log.logStartOffset { wantedStart = max(wantedStart, end) }
-            stateStart(into: &outputs)
+    func expiredEnd(countsAge: Bool) -> Offset? {
+        guard !sharesStart || raft.isReady else { return nil }
+        let end = log.expiredEnd(
+            now: now, keepingFrom: sharesStart ? firstNeeded : nil, countsAge: countsAge)
+        return end > log.logStartOffset ? end : nil
+    }
+
+    /// Removes segments that exceed the retention settings, or has the group remove them.
+    ///
+    /// - Parameters:
+    ///   - limit: The highest offset that may become the log start offset.
+    ///   - countsAge: Whether segments are removed for their age.
+    func applyRetention(upTo limit: Offset, countsAge: Bool, into outputs: inout [ReplicaOutput]) {
+        if let end = expiredEnd(countsAge: countsAge).map({ min($0, limit) }) {
+            if sharesStart {
+                wantedStart = max(wantedStart, end)
+            } else {
+                log.moveLogStart(to: end)
+            }
         }
+        if sharesStart { stateStart(into: &outputs) }
         noteLogStart(into: &outputs)
     }
 

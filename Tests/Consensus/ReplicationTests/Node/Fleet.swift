@@ -110,7 +110,7 @@ final class Fleet {
             case .sync(let round): rounds[number] = round
             case .journalFailed: journalFailures[number] += 1
             case .read(let read): node.endRead(read, read.run())
-            case .remove, .changed, .answered, .event: break
+            case .remove, .expired, .changed, .answered, .event: break
             }
         }
         messagesToOneNode = max(messagesToOneNode, counts.max() ?? 0)

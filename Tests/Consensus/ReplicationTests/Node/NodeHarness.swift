@@ -124,7 +124,7 @@ final class NodeHarness {
         case .answered(_, let count, let areCommitted):
             outcomes[number] += repeatElement(areCommitted, count: count)
         case .event(_, let event): events[number].append(event)
-        case .changed, .journalFailed: break
+        case .changed, .expired, .journalFailed: break
         }
     }
 

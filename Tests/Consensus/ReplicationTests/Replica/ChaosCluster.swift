@@ -151,7 +151,7 @@ final class ChaosCluster {
             if areCommitted { acknowledged.formUnion(waiting[number].prefix(count)) }
             waiting[number].removeFirst(count)
         case .event(_, .committed(let index)): try noteCommit(index, of: number)
-        case .event, .changed, .journalFailed: break
+        case .event, .changed, .expired, .journalFailed: break
         }
     }
 

@@ -384,6 +384,7 @@ struct FullNode: SimulatedNode {
             case .remove(_, let removal):
                 // The next start removes the remaining segments.
                 _ = removal.run()
+            case .expired: throw Violation("a node with fixed settings asked to confirm them")
             case .changed: appendHeldBack(&outputs)
             case .answered(_, let count, let areCommitted):
                 answer(count, areCommitted: areCommitted, &outputs)
