@@ -18,8 +18,7 @@ public struct ClusterState: Sendable, Equatable {
     public internal(set) var featureLevel: UInt16 = 0
     /// The topics, sorted by name.
     public internal(set) var topics: [Topic] = []
-    /// The settings of topics that have no override, where they differ from the built-in defaults;
-    /// sorted by name.
+    /// The cluster's ``TopicDefaults/entries``; empty until they are recorded.
     public internal(set) var topicDefaults: [TopicOverride] = []
     /// Deleted topics of which servers may still have files, ascending by id.
     public internal(set) var deletions: [Deletion] = []

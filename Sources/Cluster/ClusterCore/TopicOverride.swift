@@ -15,6 +15,9 @@ public struct TopicOverride: Sendable, Equatable {
 }
 
 extension [TopicOverride] {
+    /// The overrides for a message, such as `retention.ms=1000, segment.ms=2000`.
+    public var text: String { map { "\($0.name)=\($0.value)" }.joined(separator: ", ") }
+
     /// These overrides after setting some and resetting others, sorted by name.
     ///
     /// - Throws: ``Faults/ErrorCode/unknownSetting``, ``Faults/ErrorCode/invalidSetting``.
@@ -22,7 +25,9 @@ extension [TopicOverride] {
         set: [TopicOverride], reset: [String]
     ) throws(Fault) -> [TopicOverride] {
         var trial = TopicSettings()
-        for name in reset where trial.value(of: name) == nil {
+        // A stored setting that this release does not know can be reset.
+        for name in reset
+        where trial.value(of: name) == nil && !contains(where: { $0.name == name }) {
             // Throws an error that lists the valid names.
             try trial.set(name, to: "")
         }

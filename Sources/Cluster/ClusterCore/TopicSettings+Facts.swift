@@ -41,7 +41,8 @@ extension TopicSettings {
     private static let fixed = "the server does this in one way"
     private static let level = "batches are packed at this level"
     private static let majority = "a majority of the replicas has every acknowledged record"
-    private static let throttle = "replication has no limit"
+    private static let throttle =
+        "the server's leader.replication.throttled.rate applies to all topics"
     private static let tiers = "all records are on the server's own disk"
 
     private static let table = [

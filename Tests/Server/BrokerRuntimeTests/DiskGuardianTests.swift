@@ -31,6 +31,29 @@ struct DiskGuardianTests {
         }
     }
 
+    @Test("measures the disk before the log thread's first turn")
+    func measuresAtOpening() async throws {
+        var settings = BrokerSettings()
+        settings.diskCriticalBytes = 1 << 62
+        try disk.createDirectory("/data")
+        let store = try ServerStore("/data", on: disk)
+        let threads = StorageThreads(settings: settings, clock: time.clock)
+        defer { threads.close() }
+        let journal = try store.directory.openJournal(isAlone: true) { _ in }
+        // The first command keeps the thread in its first turn.
+        let pause = BlockingQueue<Never>()
+        threads.queue.push(.run { _ in _ = pause.takeOne() })
+        let thread = LogThread.start(
+            threads: threads, journal: journal,
+            guardian: DiskGuardian(
+                fileSystem: disk, directory: "/data", settings: settings, state: state),
+            settings: settings)
+        #expect(threads.refusal?.code == .diskFull)
+        pause.close()
+        _ = try await threads.stop(because: Broker.stopping)
+        thread.join()
+    }
+
     private func withGuardian(
         reserveBytes: UInt64 = 100_000, _ body: (inout DiskGuardian, StorageThreads) throws -> Void
     ) throws {

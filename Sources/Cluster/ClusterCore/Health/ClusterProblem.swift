@@ -26,6 +26,10 @@ public struct ClusterProblem: Sendable, Equatable {
         case clocksApart = "clocks-apart"
         /// Servers allow different things, since their files with access rules differ.
         case rulesDiffer = "rules-differ"
+        /// The `topics.default.*` of servers differ from the cluster's, or it has recorded none.
+        case defaultsDiffer = "defaults-differ"
+        /// Topics have stored settings that this release does not support.
+        case unsupportedSettings = "unsupported-settings"
         /// Two servers have the same `node.id`.
         case sameName = "same-name"
         /// A server waits until the cluster admits it.

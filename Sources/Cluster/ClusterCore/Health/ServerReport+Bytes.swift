@@ -20,6 +20,7 @@ internal import Bytes
 ///      …  1 clients without TLS: 0 refused, 1 tls.mode is optional, 2 taken from other machines
 ///      …  list of bytes: SHA-256 of the public key in the server's certificate, or empty
 ///      …  list of bytes: SHA-256 of the files with its own access rules, or empty
+///      …  settings: the topic defaults of its configuration
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -59,6 +60,7 @@ extension ServerReport {
         bytes.append(plaintext.rawValue)
         bytes.appendList(key) { $1.append($0) }
         bytes.appendList(ruleFiles ?? []) { $1.append($0) }
+        bytes.appendSettings(topicDefaults ?? [])
         return bytes
     }
 
@@ -100,6 +102,8 @@ extension ServerReport {
                 reader.isAtEnd ? .refused : Plaintext(rawValue: try reader.integer()) ?? .refused
             key = reader.isAtEnd ? [] : try reader.bytes()
             ruleFiles = reader.isAtEnd ? nil : try reader.bytes()
+            let defaults = reader.isAtEnd ? [] : try reader.settings()
+            topicDefaults = defaults.isEmpty ? nil : defaults
         } catch {
             return nil
         }

@@ -105,6 +105,8 @@ public struct ServerReport: Sendable, Equatable {
     /// SHA-256 of the files with the server's own access rules; empty without such files, `nil` from
     /// an earlier release.
     public var ruleFiles: [UInt8]?
+    /// The ``TopicDefaults/entries`` of the server's configuration; `nil` from an earlier release.
+    public var topicDefaults: [TopicOverride]?
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

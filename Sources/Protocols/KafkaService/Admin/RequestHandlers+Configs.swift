@@ -12,27 +12,29 @@ extension RequestHandlers {
             topic.settings.filter(\.isSet).map { ($0.name, $0.value) },
             uniquingKeysWith: { first, _ in first })
         let facts = Set(TopicSettings.facts.map(\.name))
+        let defaults = broker.topicDefaults.settings
         return (TopicSettings.names + facts).sorted().compactMap { name in
             guard let definition = TopicConfigDefinition(name) else { return nil }
-            var synonyms = brokerSynonyms(of: name, definition)
+            var synonyms = brokerSynonyms(of: name, definition, defaults)
             if let value = own[name] {
                 synonyms.insert(
                     ConfigEntry.Synonym(name: name, value: value, source: .topic), at: 0)
             }
             guard let acting = synonyms.first else { return nil }
+            // Differs from the defaults while retention is suspended.
+            let value = topic.settings.first { $0.name == name }?.value ?? acting.value
             return ConfigEntry(
-                name: name, value: acting.value, source: acting.source, kind: definition.kind,
+                name: name, value: value, source: acting.source, kind: definition.kind,
                 isReadOnly: facts.contains(name), documentation: definition.documentation,
                 synonyms: synonyms)
         }
     }
 
-    /// The broker's values for a topic setting: the configuration file's, then the built-in
-    /// default.
+    /// The broker's values for a topic setting: the configured default, then the built-in one.
     private func brokerSynonyms(
-        of name: String, _ definition: TopicConfigDefinition
+        of name: String, _ definition: TopicConfigDefinition, _ defaults: TopicSettings
     ) -> [ConfigEntry.Synonym] {
-        guard let value = broker.settings.topicDefaults.value(of: name),
+        guard let value = defaults.value(of: name),
             let original = TopicSettings().value(of: name)
         else { return [] }
         let fallback = ConfigEntry.Synonym(
@@ -46,9 +48,10 @@ extension RequestHandlers {
 
     /// The configurations of this broker, sorted by name; each is in effect or a constant.
     func brokerEntries(_ broker: Broker, advertised: KafkaSettings.Address) -> [ConfigEntry] {
+        let defaults = broker.topicDefaults.settings
         let topics = (TopicSettings.names + TopicSettings.facts.map(\.name)).compactMap { name in
             TopicConfigDefinition(name).map { definition in
-                (brokerSynonyms(of: name, definition), definition)
+                (brokerSynonyms(of: name, definition, defaults), definition)
             }
         }.compactMap { synonyms, definition in
             synonyms.first.map { acting in
@@ -75,7 +78,7 @@ extension RequestHandlers {
                 "PLAINTEXT://\(advertised.host):\(advertised.port)", nil,
                 "What clients are told to connect to."),
             entry(
-                "num.partitions", .int, "\(broker.settings.partitionCountDefault)",
+                "num.partitions", .int, "\(broker.topicDefaults.partitionCount)",
                 "\(unsetBroker.partitionCountDefault)",
                 "Partitions of a topic whose creator does not say how many."),
             entry(

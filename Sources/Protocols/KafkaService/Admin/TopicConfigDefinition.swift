@@ -25,7 +25,7 @@ struct TopicConfigDefinition: Sendable {
     private static let settings: [String: Self] = [
         "compression.type": Self(
             "compression.type", .string,
-            "How batches are packed: as their producers did, not at all, or all by one codec."),
+            "Compression codec of stored batches. 'producer' keeps the producer's codec."),
         "durability": Self(
             "durability", .string,
             "What an acknowledgement promises: fsync, interval(milliseconds) or os."),
@@ -49,7 +49,8 @@ struct TopicConfigDefinition: Sendable {
 
     private static let compaction = "Belongs to compaction, which is not supported yet."
     private static let tiers = "Belongs to tiered storage, which is not supported."
-    private static let replicas = "Limits the speed of replication in Kafka; here it has no limit."
+    private static let replicas =
+        "Not used: leader.replication.throttled.rate applies to all topics."
     private static let level = "How hard the codec tries where the server packs batches."
     private static let times = "How far records may be dated from now: as far as they are."
     private static let syncs = "Not used: durability says when records are synced to the disk."

@@ -291,7 +291,7 @@ public nonisolated struct Cordwood_V1_SegmentDescription: Sendable {
   public mutating func clearLastTimeMs() {self._lastTimeMs = nil}
 
   /// When the retention time will delete the segment, in milliseconds since the Unix epoch. Absent if it will
-  /// not, such as for the segment that is being written.
+  /// not. Further appends postpone it for the active segment.
   public var removalTimeMs: Int64 {
     get {_removalTimeMs ?? 0}
     set {_removalTimeMs = newValue}

@@ -100,6 +100,32 @@ public enum Cordwood_V1_TopicService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "GetTopicDefaults" metadata.
+        public enum GetTopicDefaults: Sendable {
+            /// Request type for "GetTopicDefaults".
+            public typealias Input = Cordwood_V1_GetTopicDefaultsRequest
+            /// Response type for "GetTopicDefaults".
+            public typealias Output = Cordwood_V1_GetTopicDefaultsResponse
+            /// Descriptor for "GetTopicDefaults".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.TopicService"),
+                method: "GetTopicDefaults",
+                type: .unary
+            )
+        }
+        /// Namespace for "ConfigureTopicDefaults" metadata.
+        public enum ConfigureTopicDefaults: Sendable {
+            /// Request type for "ConfigureTopicDefaults".
+            public typealias Input = Cordwood_V1_ConfigureTopicDefaultsRequest
+            /// Response type for "ConfigureTopicDefaults".
+            public typealias Output = Cordwood_V1_ConfigureTopicDefaultsResponse
+            /// Descriptor for "ConfigureTopicDefaults".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.TopicService"),
+                method: "ConfigureTopicDefaults",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.TopicService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             CreateTopic.descriptor,
@@ -107,7 +133,9 @@ public enum Cordwood_V1_TopicService: Sendable {
             DescribeTopic.descriptor,
             ConfigureTopic.descriptor,
             DeleteTopic.descriptor,
-            DeleteRecords.descriptor
+            DeleteRecords.descriptor,
+            GetTopicDefaults.descriptor,
+            ConfigureTopicDefaults.descriptor
         ]
     }
 }
@@ -245,6 +273,43 @@ extension Cordwood_V1_TopicService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_DeleteRecordsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DeleteRecordsResponse>
+
+        /// Handle the "GetTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the defaults of topic settings.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_GetTopicDefaultsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_GetTopicDefaultsResponse` messages.
+        func getTopicDefaults(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetTopicDefaultsResponse>
+
+        /// Handle the "ConfigureTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ConfigureTopicDefaultsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ConfigureTopicDefaultsResponse` messages.
+        func configureTopicDefaults(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>
     }
 
     /// Service protocol for the "cordwood.v1.TopicService" service.
@@ -366,6 +431,43 @@ extension Cordwood_V1_TopicService {
             request: GRPCCore.ServerRequest<Cordwood_V1_DeleteRecordsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DeleteRecordsResponse>
+
+        /// Handle the "GetTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the defaults of topic settings.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_GetTopicDefaultsResponse` message.
+        func getTopicDefaults(
+            request: GRPCCore.ServerRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetTopicDefaultsResponse>
+
+        /// Handle the "ConfigureTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ConfigureTopicDefaultsResponse` message.
+        func configureTopicDefaults(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.TopicService" service.
@@ -485,6 +587,43 @@ extension Cordwood_V1_TopicService {
             request: Cordwood_V1_DeleteRecordsRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_DeleteRecordsResponse
+
+        /// Handle the "GetTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the defaults of topic settings.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_GetTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_GetTopicDefaultsResponse` to respond with.
+        func getTopicDefaults(
+            request: Cordwood_V1_GetTopicDefaultsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_GetTopicDefaultsResponse
+
+        /// Handle the "ConfigureTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ConfigureTopicDefaultsResponse` to respond with.
+        func configureTopicDefaults(
+            request: Cordwood_V1_ConfigureTopicDefaultsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ConfigureTopicDefaultsResponse
     }
 }
 
@@ -558,6 +697,28 @@ extension Cordwood_V1_TopicService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_TopicService.Method.GetTopicDefaults.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetTopicDefaultsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetTopicDefaultsResponse>(),
+            handler: { request, context in
+                try await self.getTopicDefaults(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_TopicService.Method.ConfigureTopicDefaults.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureTopicDefaultsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureTopicDefaultsResponse>(),
+            handler: { request, context in
+                try await self.configureTopicDefaults(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -624,6 +785,28 @@ extension Cordwood_V1_TopicService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DeleteRecordsResponse> {
         let response = try await self.deleteRecords(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func getTopicDefaults(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetTopicDefaultsResponse> {
+        let response = try await self.getTopicDefaults(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func configureTopicDefaults(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse> {
+        let response = try await self.configureTopicDefaults(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -705,6 +888,32 @@ extension Cordwood_V1_TopicService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DeleteRecordsResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_DeleteRecordsResponse>(
             message: try await self.deleteRecords(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func getTopicDefaults(
+        request: GRPCCore.ServerRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetTopicDefaultsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_GetTopicDefaultsResponse>(
+            message: try await self.getTopicDefaults(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func configureTopicDefaults(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>(
+            message: try await self.configureTopicDefaults(
                 request: request.message,
                 context: context
             ),
@@ -862,6 +1071,53 @@ extension Cordwood_V1_TopicService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DeleteRecordsResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DeleteRecordsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "GetTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the defaults of topic settings.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_GetTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_GetTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func getTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_GetTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_GetTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetTopicDefaultsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ConfigureTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ConfigureTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ConfigureTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func configureTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1088,6 +1344,75 @@ extension Cordwood_V1_TopicService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "GetTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the defaults of topic settings.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_GetTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_GetTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func getTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_GetTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_GetTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetTopicDefaultsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_TopicService.Method.GetTopicDefaults.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ConfigureTopicDefaults" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+        /// > topics too. A standalone server follows its own configuration and rejects the request.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ConfigureTopicDefaultsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ConfigureTopicDefaultsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func configureTopicDefaults<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureTopicDefaultsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_TopicService.Method.ConfigureTopicDefaults.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1263,6 +1588,65 @@ extension Cordwood_V1_TopicService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DeleteRecordsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DeleteRecordsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the defaults of topic settings.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_GetTopicDefaultsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func getTopicDefaults<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_GetTopicDefaultsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.getTopicDefaults(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetTopicDefaultsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetTopicDefaultsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ConfigureTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+    /// > topics too. A standalone server follows its own configuration and rejects the request.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicDefaultsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func configureTopicDefaults<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.configureTopicDefaults(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureTopicDefaultsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureTopicDefaultsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1464,6 +1848,73 @@ extension Cordwood_V1_TopicService.ClientProtocol {
             metadata: metadata
         )
         return try await self.deleteRecords(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the defaults of topic settings.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func getTopicDefaults<Result>(
+        _ message: Cordwood_V1_GetTopicDefaultsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_GetTopicDefaultsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.getTopicDefaults(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ConfigureTopicDefaults" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes the defaults of topic settings in a cluster. They take effect immediately, for existing
+    /// > topics too. A standalone server follows its own configuration and rejects the request.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func configureTopicDefaults<Result>(
+        _ message: Cordwood_V1_ConfigureTopicDefaultsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureTopicDefaultsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.configureTopicDefaults(
             request: request,
             options: options,
             onResponse: handleResponse

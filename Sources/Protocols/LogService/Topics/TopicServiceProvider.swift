@@ -98,6 +98,28 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         }
     }
 
+    func getTopicDefaults(
+        request: ServerRequest<Cordwood_V1_GetTopicDefaultsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_GetTopicDefaultsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        return try await answer {
+            let admin = TopicDefaultsAdmin(try scope.broker(for: .describeConfigs))
+            return .with { $0.defaults = Cordwood_V1_TopicDefaults(admin) }
+        }
+    }
+
+    func configureTopicDefaults(
+        request: ServerRequest<Cordwood_V1_ConfigureTopicDefaultsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ConfigureTopicDefaultsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let request = request.message
+        return try await answer {
+            let admin = TopicDefaultsAdmin(try scope.broker(for: .alterConfigs))
+            try await admin.configure(set: request.set, reset: request.reset)
+            return .with { $0.defaults = Cordwood_V1_TopicDefaults(admin) }
+        }
+    }
+
     /// Deletes records at the partition's leader.
     func deleteRecords(
         request: ServerRequest<Cordwood_V1_DeleteRecordsRequest>, context: ServerContext
@@ -148,13 +170,24 @@ extension Cordwood_V1_Topic {
         partitionCount = Int32(clamping: topic.partitionCount)
         let resource = Resource(.topic, topic.name)
         guard scope.allows(.describeConfigs, on: resource, isSilent: true) else { return }
-        settings = topic.settings.map { setting in
-            .with {
-                $0.name = setting.name
-                $0.value = setting.value
-                $0.isSet = setting.isSet
-            }
-        }
+        settings = topic.settings.map { Cordwood_V1_Setting($0) }
+    }
+}
+
+extension Cordwood_V1_TopicDefaults {
+    init(_ admin: TopicDefaultsAdmin) {
+        self.init()
+        settings = admin.settings.map { Cordwood_V1_Setting($0) }
+        isRecorded = admin.areRecorded
+    }
+}
+
+extension Cordwood_V1_Setting {
+    init(_ setting: SettingDescription) {
+        self.init()
+        name = setting.name
+        value = setting.value
+        isSet = setting.isSet
     }
 }
 

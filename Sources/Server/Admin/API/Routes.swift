@@ -52,6 +52,12 @@ extension Route {
         Route(
             .get, "/topics/{topic}/storage", Telemetry.DescribeStorage.descriptor,
             Telemetry.DescribeStorage.Input.self, Telemetry.DescribeStorage.Output.self),
+        Route(
+            .get, "/topic-defaults", Topics.GetTopicDefaults.descriptor,
+            Topics.GetTopicDefaults.Input.self, Topics.GetTopicDefaults.Output.self),
+        Route(
+            .patch, "/topic-defaults", Topics.ConfigureTopicDefaults.descriptor,
+            Topics.ConfigureTopicDefaults.Input.self, Topics.ConfigureTopicDefaults.Output.self),
     ]
 
     private static let groups: [Route] = [

@@ -54,9 +54,9 @@ public enum SettingsReference {
             "may be nested or written with dots: `log: {level: debug}` is `log.level: debug`. A path that",
             "begins with `~/` lies in the home of the server's user.",
             "",
-            "At SIGHUP `cordwood serve` reads the file again. It takes over the settings below that say so;",
-            "open Kafka connections keep what they began with. Its log names what has changed and what needs",
-            "a restart. If anything is wrong with the file, the old settings stay.",
+            "On SIGHUP `cordwood serve` reads the file again and applies the settings that are marked",
+            "\"Reloaded on SIGHUP\". Open Kafka connections keep their settings. The log names the settings",
+            "that changed and those that need a restart. If the file is invalid, the old settings stay.",
         ]
         for section in SettingsTable.sections {
             lines += ["", "## \(section.title)"]
@@ -73,7 +73,7 @@ public enum SettingsReference {
                     "- Default: \(value.isEmpty ? "nothing" : "`\(value)`")\(note)",
                     "- Variable: `\(definition.variable)`",
                 ]
-                if definition.isReloaded { lines.append("- Taken over at SIGHUP") }
+                if definition.isReloaded { lines.append("- Reloaded on SIGHUP") }
             }
         }
         lines += topicLines(defaults)
@@ -84,9 +84,10 @@ public enum SettingsReference {
     private static func topicLines(_ defaults: Settings) -> [String] {
         var lines = [
             "", "## Settings of a topic", "",
-            "Each topic takes these from the node's `topics.default.*` until it is given its own,",
-            "with `cordwood topic create` or `cordwood topic config`. In requests their values are",
-            "plain numbers: bytes, and milliseconds.", "",
+            "A topic has the default of each setting until `cordwood topic create` or `cordwood topic config`",
+            "gives it a value. A standalone server takes the defaults from its `topics.default.*`. A cluster",
+            "records those of its founder, and `cordwood topic defaults` changes them. In requests, values",
+            "are plain numbers: bytes, and milliseconds.", "",
             "| setting | takes | default |", "| --- | --- | --- |",
         ]
         for definition in SettingsTable.definitions
@@ -97,6 +98,8 @@ public enum SettingsReference {
             lines.append(
                 "| `\(name)` | \(definition.range) | `\(definition.read(defaults))` |")
         }
+        lines.append(
+            "| `replicas` | 1 to 7, or auto: three from three servers on, else one | `auto` |")
         return lines
     }
 

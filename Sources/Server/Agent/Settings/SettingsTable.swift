@@ -200,8 +200,8 @@ enum SettingsTable {
         .choice(
             "topics.default.compression.type", \.topicDefaults.compression,
             about: """
-                How batches are packed: as their producers did, not at all, or by a codec of the \
-                server's, which costs its processors time.
+                Compression codec of stored batches. `producer` keeps the producer's codec; any \
+                other value makes the server recompress batches, which costs CPU time.
                 """),
     ]
 

@@ -55,6 +55,9 @@ public struct GuardedBroker: Sendable {
     /// The broker's settings.
     public var settings: BrokerSettings { broker.settings }
 
+    /// The topic defaults that act on this server.
+    public var topicDefaults: TopicDefaults { broker.topicDefaults }
+
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }
 

@@ -105,46 +105,57 @@ extension Broker {
         return entry
     }
 
-    /// The effective settings of a topic: its overrides over the broker's defaults.
-    ///
-    /// Overrides were validated when they were set.
+    /// The topic defaults that act on this server.
+    public var topicDefaults: TopicDefaults {
+        TopicDefaults(of: threads.cluster.current, configured: settings.configuredDefaults)
+    }
+
+    /// The effective settings of a topic: its overrides over the defaults.
     func effectiveSettings(of topic: ClusterState.Topic) -> TopicSettings {
-        do throws(Fault) {
-            return try topic.settings(over: settings.topicDefaults)
-        } catch {
-            logger.error(
-                "a topic has a setting that this version does not take; its defaults act",
-                metadata: ["topic": "\(topic.name)", "error": "\(error)"])
-            return settings.topicDefaults
-        }
+        topicDefaults.settings(of: topic).values
     }
 
     func describe(_ topic: ClusterState.Topic) -> TopicDescription {
         let settings = effectiveSettings(of: topic)
-        let own = Set(topic.overrides.map(\.name))
-        let stated = (TopicSettings.facts.map(\.name) + [ClusterState.Topic.replicasSetting])
-            .filter(own.contains)
+        let own = Dictionary(topic.overrides.map { ($0.name, $0.value) }) { $1 }
         return TopicDescription(
             name: topic.name, topicID: topic.id, partitionCount: topic.partitionCount,
             isInternal: TopicName.isInternal(topic.name),
-            settings: (TopicSettings.names + stated).sorted().map { name in
+            settings: Set(TopicSettings.names).union(own.keys).sorted().map { name in
                 SettingDescription(
-                    name: name, value: settings.value(of: name) ?? "", isSet: own.contains(name))
+                    name: name, value: settings.value(of: name) ?? own[name] ?? "",
+                    isSet: own[name] != nil)
             })
     }
 
     // MARK: Catalog updates, on the control thread
 
-    /// Publishes a topic and its partitions in the catalog.
-    func publish(
-        _ topic: ClusterState.Topic, _ partitions: [Partition], in cluster: ClusterState
-    ) -> TopicDescription {
-        let description = describe(topic)
-        catalog.withLock {
-            $0.show(
-                Catalog.Entry(topic: topic, description: description, partitions: partitions),
-                in: cluster)
+    /// Publishes a topic and its partitions in the catalog, and applies its settings if they have
+    /// changed.
+    ///
+    /// This is the only place where settings take effect on open replicas, on every server alike.
+    func publish(_ topic: ClusterState.Topic, _ partitions: [Partition], in cluster: ClusterState) {
+        let settings = topicDefaults.settings(of: topic)
+        let entry = Catalog.Entry(
+            topic: topic, settings: settings, description: describe(topic), partitions: partitions)
+        let before = catalog.withLock { catalog in
+            defer { catalog.show(entry, in: cluster) }
+            return catalog[topic.id]?.settings
         }
-        return description
+        if !settings.unsupported.isEmpty, settings.unsupported != before?.unsupported {
+            logger.error(
+                "a topic has settings that this release does not support; its retention is suspended",
+                metadata: ["topic": "\(topic.name)", "settings": "\(settings.unsupported.text)"])
+        }
+        // A new topic's partitions were made with these settings.
+        guard let before, before.values != settings.values else { return }
+        for partition in partitions { partition.apply(settings.values) }
+        threads.queue.push(
+            .run { thread in
+                for partition in partitions {
+                    thread.configure(
+                        partition, settings.values.logSettings, settings.values.durability)
+                }
+            })
     }
 }

@@ -41,7 +41,7 @@ extension Broker {
         }
     }
 
-    private static let noController = Fault(
+    static let noController = Fault(
         .notLeader, "the cluster has no controller at the moment")
 
     /// Has a change committed and carried out here.
@@ -67,7 +67,7 @@ extension Broker {
         }
     }
 
-    private static func newRequest() -> ClusterEvent.RequestID {
+    static func newRequest() -> ClusterEvent.RequestID {
         var random = SystemRandomNumberGenerator()
         return ClusterEvent.RequestID(
             rawValue: UInt128(random.next()) << 64 | UInt128(random.next()))
@@ -138,9 +138,11 @@ extension Broker {
 
     /// Commits changes as the metadata log's leader, and has them carried out here.
     ///
+    /// - Parameter term: The term in which this server must still lead; `nil` for any.
     /// - Returns: The outcome of each change, and the offset after them.
     func commitHere(
-        _ changes: [(event: ClusterEvent, request: ClusterEvent.RequestID)]
+        _ changes: [(event: ClusterEvent, request: ClusterEvent.RequestID)],
+        inTerm term: Term? = nil
     ) throws(Fault) -> (outcomes: [ClusterOutcome], end: Offset) {
         if let loss = threads.loss { throw loss }
         var builder = BatchBuilder()
@@ -153,7 +155,7 @@ extension Broker {
             try checkTakeover(event)
             builder.append(key: request.bytes, value: event.encoded, timestamp: now)
         }
-        try appendChanges(builder.finish())
+        try appendChanges(builder.finish(), inTerm: term)
         let requests = changes.map(\.request)
         return try control.wait { () throws(Fault) in
             try self.followCommitted()
@@ -166,9 +168,9 @@ extension Broker {
     }
 
     /// Appends records to the metadata log as its leader, and returns once they are committed.
-    func appendChanges(_ batch: BatchBuffer) throws(Fault) {
+    func appendChanges(_ batch: BatchBuffer, inTerm term: Term? = nil) throws(Fault) {
         let answers = BlockingQueue<Result<Appended, Fault>>()
-        metadata.log.partition.append(batch) { answers.push($0) }
+        metadata.log.partition.append(batch, inTerm: term) { answers.push($0) }
         _ = try answers.takeOne()?.get()
     }
 
@@ -182,7 +184,24 @@ extension Broker {
     /// Carries out everything that was committed since the last time.
     func followCommitted() throws(Fault) {
         for applied in try metadata.log.applyCommitted() { follow(applied) }
+        followDefaults()
         publishRules()
+    }
+
+    /// Applies the topic defaults to all topics, if they have changed.
+    func followDefaults() {
+        let (cluster, defaults) = (metadata.log.state, topicDefaults)
+        guard defaults != metadata.topicDefaults else { return }
+        metadata.topicDefaults = defaults
+        for entry in catalog.withLock({ $0.all }) {
+            publish(entry.topic, entry.partitions, in: cluster)
+        }
+        let ignored = TopicDefaults.differences(
+            of: settings.configuredDefaults.entries, from: cluster)
+        guard !ignored.isEmpty else { return }
+        logger.warning(
+            "topics.default.* differs from the cluster's topic defaults, which apply instead",
+            metadata: ["ignored": "\(ignored.text)"])
     }
 
     /// Carries out committed changes as they come, for the life of the broker.
@@ -230,18 +249,18 @@ extension Broker {
             tendCluster()
         default: break
         }
-        var topics =
-            applied.event.movesServers ? cluster.topics.map(\.id) : applied.event.topics
-        if case .state = applied.event {
-            let known = catalog.withLock { $0.ids }
-            removeFolders(ofDeletedIn: cluster, except: known)
+        var topics = applied.event.topics
+        let isSnapshot = if case .state = applied.event { true } else { false }
+        if isSnapshot || applied.event.movesServers {
+            let (known, present) = (catalog.withLock { $0.ids }, cluster.topics.map(\.id))
+            if isSnapshot { removeFolders(ofDeletedIn: cluster, except: known) }
             // Those that were deleted, first: a new topic may have the name of one.
-            topics = known.subtracting(topics) + topics
+            topics = known.subtracting(present) + present
         }
         for id in topics {
             if let topic = cluster.topics.first(where: { $0.id == id }) {
                 let entry = catalog.withLock { $0[id] }
-                _ = publish(topic, partitions(of: topic, after: entry), in: cluster)
+                publish(topic, partitions(of: topic, after: entry), in: cluster)
             } else if let entry = catalog.withLock({ $0[id] }) {
                 catalog.withLock { $0.remove(entry.topic, in: cluster) }
                 release(entry)

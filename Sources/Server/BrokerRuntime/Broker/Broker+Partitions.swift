@@ -31,7 +31,7 @@ extension Broker {
                 return isHere(topic, number)
                     ? adopt(results.removeFirst(), topic, number) : elsewhere(topic, number)
             }
-            _ = publish(topic, partitions, in: state)
+            publish(topic, partitions, in: state)
         }
     }
 

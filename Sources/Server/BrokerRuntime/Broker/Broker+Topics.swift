@@ -35,7 +35,7 @@ extension Broker {
                     + "topics, and \(name) was to be \(isInternal ? "one" : "a user's")")
         }
         try checkIsNew(name)
-        let count = partitionCount ?? settings.partitionCountDefault
+        let count = partitionCount ?? topicDefaults.partitionCount
         try Self.check(partitionCount: count)
         let changes = try [TopicOverride]().changed(set: Self.sorted(overrides), reset: [])
         try check(changes)
@@ -113,33 +113,32 @@ extension Broker {
     ) async throws(Fault) -> TopicDescription {
         let changes = Self.sorted(set)
         try check(changes)
-        let (description, partitions) = try await runChange { () throws(Fault) in
-            let entry = try self.findForChange(name)
-            var topic = entry.topic
-            // Kafka's clients, which replace all settings, do not know this one.
-            let kept = topic.overrides.filter {
-                !replacesAll || $0.name == ClusterState.Topic.replicasSetting
-            }
-            topic.overrides = try kept.changed(set: changes, reset: reset)
+        let description = try await runChange { () throws(Fault) in
+            let stored = try self.findForChange(name).topic
+            let reset = Set(reset + (replacesAll ? Self.replacedNames(of: stored) : [])).sorted()
+            var topic = stored
+            topic.overrides = try stored.overrides.changed(set: changes, reset: reset)
             try self.checkReplicas(of: topic, changes)
-            if validateOnly || topic == entry.topic {
-                return (self.describe(topic), [Partition]())
+            if validateOnly || changes.isEmpty && reset.isEmpty { return self.describe(topic) }
+            if self.threads.link != nil {
+                // Only the difference, and even if it looks void here: this server may not have
+                // applied a change that another one has acknowledged.
+                try self.change(.topic(.configure(id: topic.id, set: changes, reset: reset)))
+            } else if topic != stored {
+                try self.change(.topicConfigured(id: topic.id, settings: topic.overrides))
             }
-            try self.change(.topicConfigured(id: topic.id, settings: topic.overrides))
-            return (try self.find(name).description, entry.partitions)
+            return try self.find(name).description
         }
-        for partition in partitions {
-            try await threads.betweenRounds { thread in
-                // Read the catalog again: a later change may have overtaken this one.
-                guard let topic = self.catalog.withLock({ $0[description.topicID] })?.topic else {
-                    return .success(())
-                }
-                let settings = self.effectiveSettings(of: topic)
-                partition.apply(settings)
-                return thread.configure(partition, settings.logSettings, settings.durability)
-            }
-        }
+        if !validateOnly { try await waitForEffect() }
         return description
+    }
+
+    /// The settings that a request resets if it replaces all.
+    ///
+    /// Kafka's clients, which send such requests, do not know `replicas`.
+    private static func replacedNames(of topic: ClusterState.Topic) -> [String] {
+        (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
+            .filter { $0 != ClusterState.Topic.replicasSetting }
     }
 
     /// Deletes a topic with its records.
@@ -275,7 +274,7 @@ extension Broker {
         }
     }
 
-    private static func sorted(_ settings: [String: String]) -> [TopicOverride] {
+    static func sorted(_ settings: [String: String]) -> [TopicOverride] {
         settings.map { TopicOverride(name: $0.key, value: $0.value) }
             .sorted { $0.name < $1.name }
     }

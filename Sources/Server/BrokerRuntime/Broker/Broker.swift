@@ -71,6 +71,8 @@ public final class Broker: Sendable {
         var silence = SilenceClock()
         /// Plans where replicas belong.
         var planner = PlacementPlanner()
+        /// When the servers' topic defaults are compared next, in milliseconds of the monotonic clock.
+        var defaultsDue = Int64.min
     }
 
     /// Whether the server has the changes of the cluster that were made before it started.
@@ -94,6 +96,8 @@ public final class Broker: Sendable {
         var savedArrivalEnds: Int64 = 0
         /// The version of the access rules that were published last.
         var rulesVersion: UInt64?
+        /// The topic defaults that were applied last.
+        var topicDefaults: TopicDefaults?
 
         init(_ log: MetadataLog) { self.log = log }
     }
@@ -169,9 +173,18 @@ public final class Broker: Sendable {
         threads.cluster.holdGroups(areGroupsMoving)
         broker.readArrivals()
         try broker.openPartitions(metadata.state)
+        broker.followDefaults()
         broker.groups.start(of: broker, areMoving: areGroupsMoving)
         if link != nil { broker.watchChanges() }
         threads.setCaretaker { [weak broker] in broker?.tendCluster($0) }
+        threads.retention.open(logger: logger) { [weak broker] in
+            guard let broker else { return .failure(stopping) }
+            do throws(Fault) {
+                return .success(try await ControllerRead(broker: broker).catchUp())
+            } catch {
+                return .failure(error)
+            }
+        }
         for missing in BatchContent.missingLibraries {
             logger.warning("\(missing)", metadata: ["restart_needed": "false"])
         }
@@ -208,7 +221,8 @@ public final class Broker: Sendable {
             fileSystem: directory.fileSystem, directory: directory.path, settings: settings,
             state: sharedDiskState)
         logThread = LogThread.start(
-            threads: threads, journal: journal, guardian: guardian, settings: settings)
+            threads: threads, journal: journal, guardian: guardian, settings: settings,
+            confirmsRetention: threads.link != nil)
     }
 
     /// Whether the disk has room.

@@ -11,7 +11,7 @@ public typealias TopicSettings = ClusterCore.TopicSettings
 public struct BrokerSettings: Sendable, Equatable {
     /// The node's name.
     public var nodeID: String = "cordwood-1"
-    /// Defaults of topic settings.
+    /// Defaults of topic settings, unless the cluster has recorded its own.
     public var topicDefaults: TopicSettings = .init()
     /// Partitions of a topic that is created without a count: 1 to 1024.
     public var partitionCountDefault: Int = 1
@@ -51,4 +51,9 @@ public struct BrokerSettings: Sendable, Equatable {
 
     /// The default settings.
     public init() {}
+
+    /// The topic defaults that this server is configured with.
+    var configuredDefaults: TopicDefaults {
+        TopicDefaults(topicDefaults, partitionCount: partitionCountDefault)
+    }
 }

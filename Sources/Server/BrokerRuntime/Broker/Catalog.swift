@@ -9,6 +9,8 @@ struct Catalog {
     /// A topic with its description and partitions.
     struct Entry {
         var topic: ClusterState.Topic
+        /// The settings that the topic's replicas on this server have.
+        var settings: EffectiveSettings
         var description: TopicDescription
         /// Indexed by partition number.
         var partitions: [Partition]
@@ -32,7 +34,10 @@ struct Catalog {
     /// The ids of all topics.
     var ids: Set<TopicID> { Set(names.keys) }
 
-    subscript(_ name: String) -> Entry? { entries[name] }
+    /// The topic whose name has the same bytes; `String` equality takes U+212A for `K`.
+    subscript(_ name: String) -> Entry? {
+        entries[name].flatMap { $0.topic.name.utf8.elementsEqual(name.utf8) ? $0 : nil }
+    }
 
     subscript(_ id: TopicID) -> Entry? { names[id].flatMap { entries[$0] } }
 

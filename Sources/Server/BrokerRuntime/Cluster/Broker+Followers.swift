@@ -3,6 +3,7 @@
 internal import Bytes
 internal import Faults
 internal import Records
+internal import Replication
 
 // A client may create a topic at one server and use it at another at once.
 extension Broker {
@@ -28,6 +29,22 @@ extension Broker {
                 }
             }
         }
+    }
+
+    /// Returns once the changes until now act on the replicas here, and on those of servers that follow.
+    func waitForEffect() async throws(Fault) {
+        try await threads.flush()
+        await waitForFollowers()
+    }
+
+    /// Calls the controller, which may be this server.
+    func callController(
+        _ call: ClusterCall, _ payload: [UInt8] = [], timeout: Duration
+    ) async throws(Fault) -> [UInt8] {
+        guard let link = threads.link, let leader = threads.cluster.leader(of: .metadata)?.server,
+            leader != serverNumber
+        else { return try await answer(kind: call.rawValue, payload: payload).get() }
+        return try await link.call(leader, kind: call.rawValue, payload: payload, timeout: timeout)
     }
 
     /// How long another server's call waits for changes; longer than any caller does.

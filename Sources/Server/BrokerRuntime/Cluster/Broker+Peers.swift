@@ -79,7 +79,10 @@ extension Broker {
                 }
                 try await followChanges(
                     before: Offset(payload.withUnsafeBytes { $0.bigEndian(at: 0) }))
+                try await threads.flush()
                 return .success([])
+            case .committed: return .success(try await ControllerRead(broker: self).answer())
+            case .defaults: return .success(try await TopicDefaultsAdmin(self).answer(payload))
             case .describe: return .success(try await answerDescribe(payload))
             case .find: return .success(try await answerFind(payload))
             case .backlog: return .success(try await answerBacklog(payload))
@@ -248,9 +251,14 @@ extension Broker {
             try self.change(.server(.start(self.serverNumber, start)))
             self.hasJoined.store(true, ordering: .relaxed)
             try self.rename(to: name)
+            let cluster = self.threads.cluster.current
+            guard cluster.servers.count == 1 else { return }
             // The log of a server without a cluster may begin with a snapshot. So no older release can
             // join it.
-            if self.threads.cluster.current.servers.count == 1 { try self.raiseFeatureLevel() }
+            try self.raiseFeatureLevel()
+            if cluster.topicDefaults.isEmpty {
+                try self.change(.topic(.setDefaults(self.settings.configuredDefaults.entries)))
+            }
         }
         // Clients may ask any server for replicas on this one.
         await waitForFollowers()

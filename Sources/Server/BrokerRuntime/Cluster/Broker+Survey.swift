@@ -86,7 +86,7 @@ extension Broker {
             .success((thread.leaderships, thread.guardian.space))
         }
         let gossip = gossip?.status
-        return ServerReport(
+        var report = ServerReport(
             time: threads.clock.now.rawValue, disk: ServerReport.Disk(diskState),
             freeBytes: space?.free ?? 0, totalBytes: space?.total ?? 0,
             lacksSeeds: gossip?.lacksSeeds ?? false,
@@ -97,6 +97,8 @@ extension Broker {
             ), oldCopies: refusedServers.oldCopies(at: threads.clock.monotonic()),
             plaintext: settings.plaintext, key: keys.withLock { $0 }?.own() ?? [],
             ruleFiles: ruleFiles.withLock { $0 })
+        report.topicDefaults = settings.configuredDefaults.entries
+        return report
     }
 
     /// The replicas here that take no records.

@@ -95,6 +95,7 @@ extension Broker {
         let isParting = try control.wait { () throws(Fault) in self.metadata.partingTime != nil }
         if !isParting { chooseControllers(state, silent: silent, lost: lost) }
         try raiseFeatureLevel()
+        if state.topicDefaults.isEmpty, silent.isEmpty { adoptDefaultsWhenDue() }
         // Older releases cannot open a replica that joins its group later.
         guard state.featureLevel >= ClusterState.movingLevel else { return }
         let capacities = threads.cluster.capacities
@@ -105,6 +106,18 @@ extension Broker {
         logger.notice(
             "placing replicas", metadata: ["partitions": "\(changes.count)"])
         try commit(changes.map { .topic($0) })
+    }
+
+    /// Milliseconds between two comparisons of the servers' topic defaults.
+    private static let defaultsPause: Int64 = 5000
+
+    /// Compares the servers' topic defaults from time to time, until the cluster has recorded them.
+    private func adoptDefaultsWhenDue() {
+        let now = threads.clock.monotonic()
+        guard caretaking.withLock({ now >= $0.defaultsDue }) else { return }
+        caretaking.withLock { $0.defaultsDue = now + Self.defaultsPause }
+        // Unstructured: the change thread must not wait for the servers' reports.
+        Task { await TopicDefaultsAdmin(self).adoptIfAgreed() }
     }
 
     /// Has the cluster use what all its servers know.

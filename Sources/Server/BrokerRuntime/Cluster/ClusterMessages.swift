@@ -43,6 +43,12 @@ enum ClusterCall: UInt16 {
     /// groups' facts, and a server that leads partitions of topics. Answered with the
     /// ``GroupPosition``s in these.
     case positions = 15
+    /// Confirm that the server is the controller: no content. Answered with an i64, the offset after
+    /// all committed changes.
+    case committed = 16
+    /// As the controller, change the topic defaults: the bytes of a `configure` event with the topic
+    /// id 0. Answered with an i64, an offset after the change.
+    case defaults = 17
 }
 
 /// The kinds of one-way messages between servers.

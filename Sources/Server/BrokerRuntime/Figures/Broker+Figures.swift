@@ -61,7 +61,7 @@ extension Broker {
     public func storage(ofTopic name: String) async throws(Fault) -> [PartitionStorage] {
         guard let entry = catalog.withLock({ $0[name] }) else { throw noTopic(name) }
         let leaderships = try await report().leaderships.filter { $0.topic == entry.topic.id }
-        let settings = effectiveSettings(of: entry.topic).logSettings
+        let settings = entry.settings.values.logSettings
         return try leaderships.map { leadership throws(Fault) in
             let partition = try partition(name, Int(leadership.partition))
             let snapshot = try partition.snapshot()
@@ -83,11 +83,11 @@ extension Broker {
             var segment = SegmentStorage(
                 baseOffset: facts.baseOffset, endOffset: facts.endOffset, size: facts.size,
                 maxTimestamp: facts.maxTimestamp)
-            // Records are still appended to the last one.
+            if let age = settings.retentionAge, facts.maxTimestamp > .none {
+                segment.removalTime = facts.maxTimestamp.advanced(by: age)
+            }
+            // The retention size never removes the active segment.
             if number + 1 < segments.count {
-                if let age = settings.retentionAge, facts.maxTimestamp > .none {
-                    segment.removalTime = facts.maxTimestamp.advanced(by: age)
-                }
                 segment.bytesUntilRemoval = settings.retentionSize.map { $0 - min($0, later) }
             }
             later += facts.size

@@ -39,6 +39,7 @@ extension LogThread {
                     threads.observe(.segmentsNotRemoved(partition, error))
                 }
             }
+        case .expired(let records): threads.retention.submit(records, thenTelling: threads.queue)
         case .changed(let replica):
             guard let log = replica.partitionReplica else { return }
             log.publish()

@@ -92,15 +92,23 @@ struct LogThread {
     }
 
     /// Starts the thread of a disk.
+    ///
+    /// - Parameter confirmsRetention: Whether settings can change elsewhere, so that retention has to
+    ///   pass the ``RetentionGate``.
     static func start(
         threads: StorageThreads, journal: HardStateJournal, guardian: DiskGuardian,
-        settings: BrokerSettings
+        settings: BrokerSettings, confirmsRetention: Bool = false
     ) -> DedicatedThread {
         var nodeSettings = ReplicaNode.Settings(
             node: UInt64(threads.identity.server), cluster: threads.identity.cluster,
             incarnation: threads.identity.incarnation)
         nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
         nodeSettings.copyBytesPerSecond = settings.copyBytesPerSecond
+        nodeSettings.confirmsRetention = confirmsRetention
+        // Before anything can be appended, so that a full disk refuses the very first batch.
+        var measured = guardian
+        measured.check(threads: threads)
+        let guardian = measured
         let luggage = Luggage(
             node: ReplicaNode(nodeSettings, journal: journal, now: threads.clock.time))
         return DedicatedThread {
@@ -285,15 +293,14 @@ extension LogThread {
     /// Applies new settings to a partition's log.
     mutating func configure(
         _ partition: Partition, _ settings: LogSettings, _ durability: TopicSettings.Durability
-    ) -> Result<Void, Fault> {
-        guard let log = log(of: partition.group) else { return .success(()) }
+    ) {
+        guard let log = log(of: partition.group) else { return }
         do throws(LogError) {
             log.syncingAlone = SyncPolicy(durability)
             try node.configure(log.replica, settings, syncing(of: log))
         } catch {
-            return .failure(Fault(error, of: partition.name))
+            threads.observe(.housekeepingFailed(partition, error))
         }
-        return .success(())
     }
 
     /// Runs a call while no log is being synced: at once, or after the current round.

@@ -73,7 +73,7 @@ extension LogThread {
             revivals[partition.group] = nil
             adopt(handover)
             if let (settings, durability) = revival.reopening.settings?() {
-                _ = configure(partition, settings, durability)
+                configure(partition, settings, durability)
             }
             threads.observe(.reopened(partition))
         case .failure(let fault) where fault.code == .diskFull || fault.code == .overloaded:

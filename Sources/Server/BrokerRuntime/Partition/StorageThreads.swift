@@ -50,6 +50,8 @@ final class StorageThreads: Sendable {
     let hold = BlockingQueue<Never>()
     /// Whether the cluster has told this server to stop: it sends and acknowledges nothing any more.
     let isRetired = Atomic(false)
+    /// Holds retention back until the topics' settings are known to be current.
+    let retention = RetentionGate()
     /// Looks after the cluster once a second; set by the broker.
     private let caretaker = Mutex<(@Sendable ([SettledGroup]) -> Void)?>(nil)
 
@@ -116,6 +118,11 @@ final class StorageThreads: Sendable {
     /// Tells the log thread that a partition's inbox has batches.
     func announce(_ partition: Partition) {
         queue.push(.ready(partition))
+    }
+
+    /// Returns once the log thread has carried out the commands that are queued.
+    func flush() async throws(Fault) {
+        try await onLogThread { _ in .success(()) }
     }
 
     /// Runs a call on the log thread and waits for its result.

@@ -104,6 +104,10 @@ struct RightsTests {
         switch method {
         case "cordwood.v1.TopicService/CreateTopic":
             .topic(.create, Cordwood_V1_CreateTopicRequest.with { $0.name = "new" })
+        case "cordwood.v1.TopicService/GetTopicDefaults":
+            .cluster(.describeConfigs, Cordwood_V1_GetTopicDefaultsRequest())
+        case "cordwood.v1.TopicService/ConfigureTopicDefaults":
+            .cluster(.alterConfigs, Cordwood_V1_ConfigureTopicDefaultsRequest())
         case "cordwood.v1.TopicService/ListTopics":
             Row(
                 request: Cordwood_V1_ListTopicsRequest(), kind: .topic, refusal: .leftOut("default")

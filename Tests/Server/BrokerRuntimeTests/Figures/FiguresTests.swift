@@ -71,7 +71,8 @@ struct FiguresTests {
         #expect(
             first.bytesUntilRemoval == 3_000_000 - storage.segments[1].size
                 - storage.segments[2].size)
-        #expect(storage.segments[2].removalTime == nil)
+        let active = storage.segments[2]
+        #expect(active.removalTime == active.maxTimestamp.advanced(by: 4_000_000_000_000))
         #expect(storage.segments[2].bytesUntilRemoval == nil)
         await broker.close()
     }
