@@ -19,7 +19,7 @@ METHODS = {
     "cordwood.v1.LogService": {"Produce", "ProduceStream", "Consume", "ListOffsets"},
     "cordwood.v1.TopicService": {
         "CreateTopic", "ListTopics", "DescribeTopic", "ConfigureTopic", "DeleteTopic",
-        "DeleteRecords"},
+        "DeleteRecords", "GetTopicDefaults", "ConfigureTopicDefaults"},
     "cordwood.v1.GroupService": {
         "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup"},
     "cordwood.v1.ClusterService": {
@@ -124,6 +124,8 @@ def test_calls_every_method_of_topics(grpcurl):
     settings = {setting["name"]: setting for setting in changed["settings"]}
     assert settings["durability"] == {"name": "durability", "value": "os", "isSet": True}
     assert settings["retention.ms"]["value"] == "-1" and "isSet" not in settings["retention.ms"]
+    defaults = messages(grpcurl(f"{service}/GetTopicDefaults", data=[{}]))[0]["defaults"]
+    assert {"name": "partitions", "value": "1"} in defaults["settings"]
     grpcurl("cordwood.v1.LogService/Produce", data=[
         {"partition": {"topic": "curl"}, "records": [{"value": b64(b"x")}] * 3}])
     start = messages(grpcurl(f"{service}/DeleteRecords", data=[

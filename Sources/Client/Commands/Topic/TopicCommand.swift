@@ -13,7 +13,8 @@ struct TopicCommand: ParsableCommand {
             "cordwood topic create orders -p 3 --set retention.ms=7d", "cordwood topic list"),
         subcommands: [
             TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self,
-            TopicConfigCommand.self, TopicDeleteCommand.self, TopicTrimCommand.self,
+            TopicConfigCommand.self, TopicDefaultsCommand.self, TopicDeleteCommand.self,
+            TopicTrimCommand.self,
         ])
 }
 
@@ -31,7 +32,7 @@ struct TopicCreateCommand: Verb {
 
     @Option(
         name: [.short, .long],
-        help: "The number of partitions, for life. (default: the server's default)")
+        help: "The initial number of partitions. (default: see cordwood topic defaults)")
     var partitions: Int?
 
     @Option(

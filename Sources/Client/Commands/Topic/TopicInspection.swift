@@ -77,7 +77,7 @@ struct TopicConfigCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
-            "A setting to put back to the server's default; may be repeated.", valueName: "name"))
+            "A setting to reset to its default; may be repeated.", valueName: "name"))
     var reset: [String] = []
 
     @OptionGroup var output: OutputOptions
@@ -94,14 +94,20 @@ struct TopicConfigCommand: Verb {
 
     /// The settings of a topic with their sources.
     static func listing(of topic: Topic) -> Listing {
+        listing(of: topic.settings) { $0.isSet ? "topic" : "default" }
+    }
+
+    /// Settings with the source of each.
+    static func listing(of settings: [Topic.Setting], source: (Topic.Setting) -> String) -> Listing
+    {
         Listing(
-            topic.settings.map { setting in
+            settings.map { setting in
                 [
                     .text("setting", setting.name),
                     Listing.Field(
                         name: "value", json: .string(setting.value),
                         text: TopicSettingText.readable(setting), isNumber: false),
-                    .text("source", setting.isSet ? "topic" : "default"),
+                    .text("source", source(setting)),
                 ]
             })
     }

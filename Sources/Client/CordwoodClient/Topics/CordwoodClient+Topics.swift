@@ -82,6 +82,34 @@ extension CordwoodClient {
         return Topic(answer.topic)
     }
 
+    /// Returns the defaults of topic settings.
+    public func topicDefaults() async throws(CordwoodError) -> DefaultTopicSettings {
+        let answer = try await servers.read { server, options in
+            try await server.topics.getTopicDefaults(.init(), options: options)
+        }
+        return DefaultTopicSettings(answer.defaults)
+    }
+
+    /// Changes a cluster's defaults of topic settings, with immediate effect on existing topics too.
+    ///
+    /// - Parameters:
+    ///   - set: Defaults and their new values.
+    ///   - reset: Defaults to return to their built-in values.
+    /// - Throws: ``CordwoodError/Code/unknownSetting``; ``CordwoodError/Code/invalidSetting``, also from
+    ///   a standalone server, which follows its own configuration.
+    @discardableResult
+    public func configureTopicDefaults(
+        set: [String: String] = [:], reset: [String] = []
+    ) async throws(CordwoodError) -> DefaultTopicSettings {
+        var request = Cordwood_V1_ConfigureTopicDefaultsRequest()
+        request.set = set
+        request.reset = reset
+        let answer = try await servers.call { server, options in
+            try await server.topics.configureTopicDefaults(request, options: options)
+        }
+        return DefaultTopicSettings(answer.defaults)
+    }
+
     /// Deletes a topic and all its records.
     ///
     /// - Throws: ``CordwoodError/Code/topicNotFound``.
