@@ -1,55 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Glibc
 internal import NIOCore
 internal import NIOSSL
-internal import SwiftASN1
 internal import Synchronization
-internal import X509
 
-/// Checks the certificates that servers of a cluster show each other.
+/// Decides during a handshake whether the other side's certificate is accepted, on every port.
 ///
-/// The TLS library checks the certificate of whoever opens a connection for the purpose "client",
-/// which that of a server may lack. Here the rules are the same for both sides: an authority has
-/// signed the certificate, it is good for servers, and it has the name of one.
+/// The TLS library would verify the certificate of the side that connects for the purpose "client",
+/// which a server's certificate may lack. Here a server is verified as a server on both sides, and
+/// must have the name of one.
 struct CertificateCheck: Sendable {
     /// The certificates that are accepted.
     enum Owner {
+        case client
         case server
         case clientOrServer
     }
 
-    var authorities: CertificateStore
+    var verifier: CertificateVerifier
     var names: ServerNames
     var owner: Owner
 
-    /// Why a certificate is refused.
-    struct Refusal: Error, Equatable {
-        var reason: String
-    }
-
-    /// Checks a chain of certificates, the owner's first.
+    /// Checks a chain of certificates in DER, the owner's first.
     ///
     /// - Returns: The server whose certificate it is; `nil` for a client.
-    func match(_ chain: [Certificate]) async throws(Refusal) -> ServerNames.Match? {
-        guard let leaf = chain.first else { throw Refusal(reason: "it showed no certificate") }
-        var verifier = Verifier(rootCertificates: authorities) {
-            RFC5280Policy()
-            PurposePolicy()
+    func match(_ chain: [[UInt8]]) throws(VerificationFailure) -> ServerNames.Match? {
+        let now = time(nil)
+        if owner != .client {
+            // A certificate that cannot be decoded has no name.
+            let name = chain.first.flatMap { try? DecodedCertificate(der: $0) }?.name
+            let match = name.flatMap(names.match)
+            if match != nil || owner == .server {
+                let failure = verifier.failure(of: chain, for: .server, at: now)
+                if failure == nil, let match { return match }
+                if owner == .server {
+                    throw failure ?? VerificationFailure(kind: .unknownServer(name: name))
+                }
+            }
         }
-        let result = await verifier.validate(
-            leaf: leaf, intermediates: CertificateStore(chain.dropFirst()))
-        guard case .validCertificate = result else {
-            throw Refusal(
-                reason: "its certificate is expired, or not signed by an authority of tls.ca")
-        }
-        if leaf.serves(.serverAuth), let name = leaf.name, let match = names.match(name) {
-            return match
-        }
-        if case .clientOrServer = owner, leaf.serves(.clientAuth) { return nil }
-        throw Refusal(
-            reason: leaf.serves(.serverAuth)
-                ? "its certificate is that of \(leaf.name ?? "nobody"), which is not in tls.servers"
-                : "its certificate is not for servers")
+        if let failure = verifier.failure(of: chain, for: .client, at: now) { throw failure }
+        return nil
     }
 
     /// A callback for a connection's handshake, which notes the result.
@@ -57,62 +48,53 @@ struct CertificateCheck: Sendable {
         noting result: PeerCertificate
     ) -> NIOSSLCustomVerificationCallbackWithMetadata {
         { certificates, promise in
-            // The handshake waits for the promise, and has a deadline.
-            _ = promise.completeWithTask {
-                do {
-                    let chain = try certificates.map {
-                        try Certificate(derEncoded: try $0.toDERBytes())
-                    }
-                    result.note(try await match(chain))
-                    return .certificateVerified(VerificationMetadata(nil))
-                } catch {
-                    result.refuse((error as? Refusal)?.reason ?? "its certificate is damaged")
-                    return .failed
-                }
+            do {
+                result.note(try match(try certificates.map { try $0.toDERBytes() }))
+                promise.succeed(.certificateVerified(VerificationMetadata(nil)))
+            } catch {
+                result.refuse(
+                    error as? VerificationFailure ?? VerificationFailure(kind: .invalid("\(error)"))
+                )
+                promise.succeed(.failed)
             }
         }
     }
 }
 
-/// The purposes of a certificate are checked after its chain.
-private struct PurposePolicy: VerifierPolicy {
-    let verifyingCriticalExtensions: [ASN1ObjectIdentifier] = [.X509ExtensionID.extendedKeyUsage]
-
-    func chainMeetsPolicyRequirements(
-        chain: UnverifiedCertificateChain
-    ) async -> PolicyEvaluationResult { .meetsPolicy }
-}
-
 /// The certificate of the other side of a connection, once it is checked.
 public final class PeerCertificate: Sendable {
     private struct State {
-        var node: String?
-        var refusal: String?
+        var match: ServerNames.Match?
+        var failure: VerificationFailure?
         var isAwaited = false
     }
 
     private let state = Mutex(State())
 
     /// The node that the certificate names; `nil` if it is good for all servers.
-    public var node: String? { state.withLock { $0.node } }
+    public var node: String? {
+        if case .node(let id) = state.withLock({ $0.match }) { id } else { nil }
+    }
 
     /// Why the certificate is refused.
-    public var refusal: String? { state.withLock { $0.refusal } }
+    public var refusal: String? { failure?.text(about: "its certificate") }
 
     /// Whether the other side uses TLS and has shown no certificate, since it resumed a session.
     ///
     /// Such a session proves that a certificate was shown before, but not which.
     public var isMissing: Bool { state.withLock { $0.isAwaited } }
 
+    /// Whether this handshake verified the certificate as that of a server of the cluster.
+    var isServer: Bool { state.withLock { $0.match != nil } }
+
+    var failure: VerificationFailure? { state.withLock { $0.failure } }
+
     /// Notes that the connection uses TLS.
     func expect() { state.withLock { $0.isAwaited = true } }
 
     func note(_ match: ServerNames.Match?) {
-        state.withLock { state in
-            state.isAwaited = false
-            if case .node(let id) = match { state.node = id }
-        }
+        state.withLock { ($0.match, $0.isAwaited) = (match, false) }
     }
 
-    func refuse(_ reason: String) { state.withLock { $0.refusal = reason } }
+    func refuse(_ failure: VerificationFailure) { state.withLock { $0.failure = failure } }
 }

@@ -2,33 +2,34 @@
 
 public import NIOCore
 internal import NIOSSL
-internal import SwiftASN1
-internal import X509
 
 /// The owner of the certificate that the other side of a connection has shown.
 public struct CertificateOwner: Sendable, Equatable {
-    /// The certificate's one `spiffe://` address, else its one common name.
+    /// The name of the principal, as ``TLSOptions/principal`` selects it.
     public var name: String
     /// The end of the certificate, in seconds since 1970.
     public var validUntil: Int
-    /// Whether the certificate is good for servers.
-    var isForServers: Bool
+    /// Whether the handshake verified the certificate as that of a server of the cluster.
+    var isServer: Bool
 
     /// Reads the certificate of a connection whose TLS handshake has ended, on its event loop.
     ///
     /// `nil` without TLS, without a certificate, and for one that has no name or several. The handshake
-    /// has checked everything else. A resumed session has the certificate of the first one.
+    /// has checked everything else. A resumed session has the certificate of the first one, and is never
+    /// that of a server: servers do not resume sessions.
     public init?(of connection: ChannelPipeline.SynchronousOperations) {
         // The port takes plaintext as well, and this connection is one without TLS.
         guard let tls = try? connection.handler(type: NIOSSLHandler.self),
             let shown = tls.peerCertificate
         else { return nil }
-        // The handshake has decoded the certificate before, with a library that may know more.
-        guard let certificate = try? Certificate(derEncoded: shown.toDERBytes()),
-            let name = certificate.name
-        else { return nil }
+        // A certificate that cannot be decoded has no name.
+        guard let certificate = try? DecodedCertificate(shown) else { return nil }
+        // Connections on the port between servers have no such handler.
+        let client = try? connection.handler(type: ClientCertificateHandler.self)
+        let subject = client?.principal == .distinguishedName ? certificate.subject.text : ""
+        guard let name = subject.isEmpty ? certificate.name : subject else { return nil }
         self.name = name
-        validUntil = Int(shown.notValidAfter)
-        isForServers = certificate.serves(.serverAuth)
+        validUntil = certificate.notAfter
+        isServer = client?.certificate.isServer ?? false
     }
 }

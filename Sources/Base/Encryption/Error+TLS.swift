@@ -6,6 +6,9 @@ extension Error {
     /// Why a server and its client did not agree on TLS, in the words of the server's log; `nil` for
     /// other errors.
     public var tlsFailure: String? {
+        if let failure = self as? VerificationFailure {
+            return failure.text(about: "the client's certificate")
+        }
         guard case .handshakeFailed(let cause)? = self as? NIOSSLError else { return nil }
         if cause == .sslError([.eofDuringHandshake]) {
             return "the client left during the TLS handshake"
@@ -33,20 +36,33 @@ extension Error {
         return Self.serverFailures[reason] ?? "the TLS handshake failed: \(reason)"
     }
 
+    /// Whether the other side closed the connection before the TLS handshake ended.
+    public var isEndDuringHandshake: Bool {
+        (self as? NIOSSLError) == .handshakeFailed(.sslError([.eofDuringHandshake]))
+    }
+
+    /// Whether the other side has refused the own certificate without giving a reason.
+    var isUnknownCertificateAlert: Bool {
+        var cause = self as? BoringSSLError
+        if case .handshakeFailed(let error)? = self as? NIOSSLError { cause = error }
+        return cause?.reason == "SSLV3_ALERT_CERTIFICATE_UNKNOWN"
+    }
+
     private static var clientFailures: [String: String] {
         let plaintext = "the client does not speak TLS"
         let distrust = "the client does not trust the server's certificate"
         return [
             "PEER_DID_NOT_RETURN_A_CERTIFICATE": "the client showed no certificate",
-            "CERTIFICATE_VERIFY_FAILED": """
-            the client's certificate is expired, not for clients, or not signed by an authority \
-            of tls.ca
-            """,
+            "NO_COMMON_SIGNATURE_ALGORITHMS": "the client does not support the server's key type",
+            "WRONG_SIGNATURE_TYPE": "the client's key type or signature algorithm is not supported",
+            "UNSUPPORTED_ALGORITHM": "the client's key type is not supported",
             "HTTP_REQUEST": plaintext,
             "HTTPS_PROXY_REQUEST": plaintext,
             "WRONG_VERSION_NUMBER": plaintext,
             "UNSUPPORTED_PROTOCOL": "the client speaks neither TLS 1.2 nor 1.3",
-            "NO_SHARED_CIPHER": "the client knows no cipher of the server",
+            "NO_SHARED_CIPHER": """
+            the client supports no cipher suite that fits tls.ciphers and the server's key type
+            """,
             "TLSV1_ALERT_UNKNOWN_CA": distrust,
             "SSLV3_ALERT_BAD_CERTIFICATE": distrust,
             "SSLV3_ALERT_CERTIFICATE_UNKNOWN": distrust,
@@ -59,8 +75,8 @@ extension Error {
         let distrust = "the server does not trust the client's certificate"
         return [
             "CERTIFICATE_VERIFY_FAILED": """
-            the server's certificate is expired, or not signed by an authority that the client \
-            trusts
+            the server's certificate is expired, not for servers, or not signed by an authority \
+            that the client trusts
             """,
             "WRONG_VERSION_NUMBER": "the server does not speak TLS",
             "TLSV1_ALERT_CERTIFICATE_REQUIRED": missing,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CX509
 internal import Crypto
 internal import NIOSSL
 
@@ -12,9 +13,13 @@ public enum KeyFingerprint {
 
     /// The fingerprint of the key of a certificate in DER.
     ///
-    /// - Throws: An error of the TLS library for bytes that it cannot decode.
+    /// - Throws: An error if the TLS library cannot decode the certificate or its key.
     public static func ofCertificate(_ der: [UInt8]) throws -> [UInt8] {
-        try of(NIOSSLCertificate(bytes: der, format: .der))
+        // NIOSSL traps on a key that it cannot decode.
+        guard cordwood_x509_key_bits(der, der.count) > 0 else {
+            throw DecodedCertificate.Malformed()
+        }
+        return try of(NIOSSLCertificate(bytes: der, format: .der))
     }
 
     static func of(_ certificate: NIOSSLCertificate) throws -> [UInt8] {

@@ -45,6 +45,9 @@ public final class KeyTable: Sendable {
         for (channel, key) in closing { close(channel, becauseOf: key) }
     }
 
+    /// Whether a key is refused.
+    func isRefused(_ key: [UInt8]) -> Bool { state.withLock { $0.refused.contains(key) } }
+
     /// The key that the other side of an open connection has shown; `nil` without one.
     func key(of connection: any Channel) -> [UInt8]? {
         state.withLock { $0.connections[ObjectIdentifier(connection)]?.key }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import X509
-
 /// The names that the certificates of a cluster's servers have.
 public struct ServerNames: Sendable, Equatable {
     /// A name that belongs to a server.
@@ -22,7 +20,7 @@ public struct ServerNames: Sendable, Equatable {
 
     /// The names of servers like the one with this certificate: `spiffe://DOMAIN/server/*` if it has
     /// such a name, else the same name.
-    init?(like certificate: Certificate) {
+    init?(like certificate: DecodedCertificate) {
         guard let name = certificate.name else { return nil }
         let parts = name.split(separator: "/", omittingEmptySubsequences: false)
         if name.hasPrefix(Self.scheme), parts.count == 5, parts[3] == "server" {
@@ -35,49 +33,19 @@ public struct ServerNames: Sendable, Equatable {
     var isEmpty: Bool { patterns.isEmpty }
 
     /// Whether a name belongs to a server, and to which one.
+    ///
+    /// Names are compared as bytes: `String` would equate different spellings of a character.
     func match(_ name: String) -> Match? {
-        for pattern in patterns {
+        let name = Array(name.utf8)
+        for pattern in patterns.map({ Array($0.utf8) }) {
             if name == pattern { return .anyServer }
-            guard pattern.hasSuffix("*"), name.hasPrefix(pattern.dropLast()) else { continue }
-            let id = name.dropFirst(pattern.count - 1)
-            if !id.isEmpty, !id.contains("/") { return .node(String(id)) }
-        }
-        return nil
-    }
-}
-
-extension Certificate {
-    /// The name of the owner: the one `spiffe://` address, else the one common name; `nil` if there
-    /// are several, or none.
-    var name: String? {
-        // An extension that cannot be decoded names nobody.
-        guard let names = try? extensions.subjectAlternativeNames ?? SubjectAlternativeNames()
-        else {
-            return nil
-        }
-        let addresses = names.compactMap { name in
-            if case .uniformResourceIdentifier(let text) = name, text.hasPrefix("spiffe://") {
-                text
-            } else {
-                nil
+            let prefix = pattern.dropLast()
+            guard pattern.last == UInt8(ascii: "*"), name.starts(with: prefix) else { continue }
+            let id = name.dropFirst(prefix.count)
+            if !id.isEmpty, !id.contains(UInt8(ascii: "/")) {
+                return .node(String(decoding: id, as: UTF8.self))
             }
         }
-        let common = subject.joined().filter { $0.type == .RDNAttributeType.commonName }
-            .map { String($0.value) ?? "" }
-        let found = addresses.isEmpty ? common : addresses
-        guard found.count == 1, let name = found.first, !name.isEmpty, !name.utf8.contains(0) else {
-            return nil
-        }
-        return name
-    }
-
-    /// Whether the certificate may be used for a purpose; without a list of purposes it is good for
-    /// all.
-    package func serves(_ purpose: ExtendedKeyUsage.Usage) -> Bool {
-        // A list that cannot be decoded allows nothing.
-        guard let usages = try? extensions.extendedKeyUsage.map(Array.init) ?? [.any] else {
-            return false
-        }
-        return usages.contains(purpose) || usages.contains(.any)
+        return nil
     }
 }

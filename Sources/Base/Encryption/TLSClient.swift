@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Glibc
 public import NIOCore
 internal import NIOSSL
 
@@ -25,7 +26,8 @@ public struct TLSClient: Sendable {
                 let tls = try NIOSSLClientHandler(
                     context: contexts.context(for: .grpc), serverHostname: host)
                 try connection.pipeline.syncOperations.addHandlers(
-                    [tls, TLSReport(report)], position: .first)
+                    [tls, TLSReport(certificateEnd: contexts.certificateEnd, report)],
+                    position: .first)
             }
         }
     }
@@ -39,7 +41,13 @@ private final class TLSReport: ChannelInboundHandler, RemovableChannelHandler {
 
     private let report: @Sendable (String?) -> Void
 
-    init(_ report: @escaping @Sendable (String?) -> Void) { self.report = report }
+    /// The end of the client's certificate, in seconds since 1970.
+    private let certificateEnd: Int?
+
+    init(certificateEnd: Int?, _ report: @escaping @Sendable (String?) -> Void) {
+        self.certificateEnd = certificateEnd
+        self.report = report
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         report(nil)
@@ -49,7 +57,11 @@ private final class TLSReport: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if let reason = error.serverTLSFailure { report(reason) }
+        if let reason = error.serverTLSFailure {
+            // The server's alert does not say why it refuses a certificate.
+            let hasExpired = error.isUnknownCertificateAlert && (certificateEnd ?? .max) < time(nil)
+            report(hasExpired ? "the client's certificate has expired" : reason)
+        }
         context.fireErrorCaught(error)
     }
 }

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Faults
-internal import NIOCore
 internal import NIOSSL
-internal import SwiftASN1
-internal import X509
 
 /// The protocol behind TLS, which the handshake names (ALPN).
 public enum TLSProtocol: Sendable, CaseIterable {
@@ -46,8 +43,13 @@ public enum TLSSide: Sendable {
         // Servers always show each other certificates, which `CertificateCheck` checks.
         if port == .servers { return .noHostnameVerification }
         guard case .server(let clients, let kafka) = self else { return .fullVerification }
+        if port == .admin {
+            // It accepts the certificates of the other ports, and also passwords.
+            let isUnused = [clients, kafka ?? clients].allSatisfy { $0 == .none }
+            return isUnused ? .none : .optionalVerification
+        }
         switch port == .kafka ? kafka ?? clients : clients {
-        case .required: return port == .admin ? .optionalVerification : .noHostnameVerification
+        case .required: return .noHostnameVerification
         case .optional: return .optionalVerification
         case .none: return .none
         }
@@ -61,9 +63,9 @@ extension TLSContent {
     /// - Throws: ``Faults/ErrorCode/certificateUnusable`` if a file cannot be decoded or the key is
     ///   not that of the certificate.
     func contexts(
-        of files: TLSFiles, for side: TLSSide
+        of files: TLSFiles, for side: TLSSide, _ options: TLSOptions
     ) throws(Fault) -> [TLSProtocol: NIOSSLContext] {
-        var configuration = TLSConfiguration.makeClientConfiguration()
+        var configuration = TLSConfiguration.base()
         if !files.certificate.isEmpty {
             configuration.certificateChain = try Self.certificates(
                 in: certificate, files.certificate
@@ -75,12 +77,10 @@ extension TLSContent {
             configuration.trustRoots = .certificates(
                 try Self.certificates(in: authorities, files.authorities))
         }
-        // The library would take TLS 1.0.
-        configuration.minimumTLSVersion = .tlsv12
-        // The other side may not answer the end of a connection.
-        configuration.shutdownTimeout = .seconds(1)
         var contexts: [TLSProtocol: NIOSSLContext] = [:]
         for name in TLSProtocol.allCases {
+            let isLegacy = options.offersLegacyCiphers && name != .servers
+            configuration.cipherSuites = TLSConfiguration.base(legacyCiphers: isLegacy).cipherSuites
             configuration.applicationProtocols = name.names
             configuration.certificateVerification = side.verification(on: name)
             do {
@@ -99,43 +99,8 @@ extension TLSContent {
         return contexts
     }
 
-    /// The authorities, for checks of our own.
-    func store() throws(Fault) -> CertificateStore {
-        do {
-            return CertificateStore(try Self.decode(authorities))
-        } catch {
-            throw Fault(.certificateUnusable, "an authority for TLS cannot be decoded: \(error)")
-        }
-    }
-
-    /// The own certificate; `nil` if there is none.
-    var own: Certificate? {
-        // The file was decoded before, by the TLS library, which may know more kinds of keys.
-        try? Self.decode(certificate).first
-    }
-
-    /// The fingerprint of the own certificate's key; `nil` if there is none.
-    var ownKey: [UInt8]? {
-        // The content was decoded before, and a client may have no certificate.
-        (try? NIOSSLCertificate.fromPEMBytes(certificate))?.first.flatMap {
-            try? KeyFingerprint.of($0)
-        }
-    }
-
-    private static func decode(_ bytes: [UInt8]) throws -> [Certificate] {
-        guard !bytes.isEmpty else { return [] }
-        return try NIOSSLCertificate.fromPEMBytes(bytes).map {
-            try Certificate(derEncoded: try $0.toDERBytes())
-        }
-    }
-
-    /// The end of the own certificate, in seconds since 1970.
-    var validUntil: Int? {
-        // The content was decoded before, and a client may have no certificate.
-        (try? NIOSSLCertificate.fromPEMBytes(certificate))?.first.map { Int($0.notValidAfter) }
-    }
-
-    private static func certificates(
+    /// Decodes a PEM file that must have at least one certificate.
+    static func certificates(
         in bytes: [UInt8], _ path: String
     ) throws(Fault) -> [NIOSSLCertificate] {
         do {

@@ -13,17 +13,15 @@ internal import X509
 /// The files are read every 10 s. New content is used for all connections that begin afterwards, and
 /// open connections stay. A new context has new keys for session tickets, so a client cannot resume
 /// a session from before the change, and has to show its certificate again. Files that cannot be
-/// used leave the old context in place.
+/// used leave the old context in place, and so do files with a problem that the old ones do not have,
+/// such as an expired certificate. They are tried again at each check.
 ///
 /// Any thread may call.
 public final class TLSContexts: Sendable {
     private struct State {
         var content: TLSContent
         var contexts: [TLSProtocol: NIOSSLContext]
-        /// The authorities of the other side.
-        var authorities: CertificateStore
-        /// The names of servers like this one, by its own certificate; `nil` if that has no name.
-        var ownNames: ServerNames?
+        var certificates: TLSCertificates
         /// The error of the last check, and the one that was logged last.
         var error: String?
         var loggedError: String?
@@ -35,6 +33,8 @@ public final class TLSContexts: Sendable {
     /// The keys that connections are refused with.
     public let keys = KeyTable()
 
+    let options: TLSOptions
+
     private let files: TLSFiles
     private let side: TLSSide
     private let logger: Logger
@@ -45,18 +45,17 @@ public final class TLSContexts: Sendable {
     ///
     /// - Throws: ``Faults/ErrorCode/certificateUnusable``.
     public init(
-        _ files: TLSFiles, for side: TLSSide, logger: Logger
+        _ files: TLSFiles, for side: TLSSide, options: TLSOptions = TLSOptions(), logger: Logger
     ) throws(Fault) {
         let content = try TLSContent(reading: files)
-        let contexts = try content.contexts(of: files, for: side)
+        let certificates = try TLSCertificates(content, of: files)
+        let contexts = try content.contexts(of: files, for: side, options)
         self.files = files
         self.side = side
+        self.options = options
         self.logger = logger
-        state = Mutex(
-            State(
-                content: content, contexts: contexts, authorities: try content.store(),
-                ownNames: content.own.flatMap { ServerNames(like: $0) }))
-        warn(about: content)
+        state = Mutex(State(content: content, contexts: contexts, certificates: certificates))
+        warn(about: content, certificates)
         scheduleCheck()
     }
 
@@ -72,27 +71,35 @@ public final class TLSContexts: Sendable {
     ///
     /// - Parameter names: The names of servers; without any, those like the own certificate's.
     func check(for owner: CertificateCheck.Owner, _ names: ServerNames) -> CertificateCheck {
-        state.withLock { state in
-            CertificateCheck(
-                authorities: state.authorities,
-                names: names.isEmpty ? state.ownNames ?? names : names, owner: owner)
-        }
+        let certificates = certificates
+        return CertificateCheck(
+            verifier: certificates.verifier,
+            names: names.isEmpty ? certificates.ownNames ?? names : names, owner: owner)
     }
+
+    private var certificates: TLSCertificates { state.withLock { $0.certificates } }
 
     /// Whether the own certificate has a name and is good for servers.
     public var isForServers: Bool {
-        state.withLock { $0.content }.own.map { $0.name != nil && $0.serves(.serverAuth) } ?? false
+        guard let own = certificates.chain.first, own.name != nil else { return false }
+        let verifier = CertificateVerifier(trusting: [own])
+        return verifier.failure(of: [own.der], for: .server, at: nil)?.kind != .notForServers
     }
 
     /// The ``KeyFingerprint`` of the own certificate; `nil` without one.
-    public var ownKey: [UInt8]? { state.withLock { $0.content }.ownKey }
+    public var ownKey: [UInt8]? { Self.key(of: certificates) }
+
+    private static func key(of certificates: TLSCertificates) -> [UInt8]? {
+        // The key was decoded when the files were loaded.
+        certificates.chain.first.flatMap { try? KeyFingerprint.ofCertificate($0.der) }
+    }
 
     /// The end of the own certificate, in seconds since 1970; `nil` without one.
-    public var certificateEnd: Int? { state.withLock { $0.content }.validUntil }
+    public var certificateEnd: Int? { certificates.chain.first?.notAfter }
 
     /// Whether the own certificate is for a host name.
     public func isForHost(_ name: String) -> Bool {
-        state.withLock { $0.content }.own?.hostNames.contains { pattern in
+        certificates.chain.first?.hostNames.contains { pattern in
             // A `*` stands for the first part of a name.
             pattern == name
                 || pattern.hasPrefix("*.")
@@ -119,17 +126,17 @@ public final class TLSContexts: Sendable {
         do throws(Fault) {
             let content = try TLSContent(reading: files)
             guard content != state.withLock({ $0.content }) else { return forgetError() }
-            let contexts = try content.contexts(of: files, for: side)
-            let authorities = try content.store()
-            let ownNames = content.own.flatMap { ServerNames(like: $0) }
+            let certificates = try TLSCertificates(content, of: files)
+            let contexts = try content.contexts(of: files, for: side, options)
+            try checkReplacement(by: certificates)
             state.withLock { state in
                 (state.content, state.contexts) = (content, contexts)
-                (state.authorities, state.ownNames) = (authorities, ownNames)
+                state.certificates = certificates
             }
             forgetError()
             logger.notice(
                 "new connections use the new TLS files", metadata: ["cert": "\(files.certificate)"])
-            warn(about: content)
+            warn(about: content, certificates)
         } catch {
             let isLogged = state.withLock { state in
                 let isSettled = isFinal || state.error == error.message
@@ -145,28 +152,52 @@ public final class TLSContexts: Sendable {
         }
     }
 
+    /// Refuses certificates that would make handshakes fail which succeed now.
+    ///
+    /// A problem that the current files have too does not count. Otherwise an expired certificate would
+    /// prevent the removal of an authority from `tls.ca`.
+    private func checkReplacement(by new: TLSCertificates) throws(Fault) {
+        let (old, now) = (certificates, time(nil))
+        var options = options
+        // Without tls.servers, the other servers expect a name like the current one.
+        if options.servers?.isEmpty == true, let names = old.ownNames { options.servers = names }
+        let known = Set(old.problems(for: side, options, at: now).map(\.kind))
+        let problems = new.problems(for: side, options, at: now)
+        if let problem = problems.first(where: { !known.contains($0.kind) }) {
+            throw Fault(.certificateUnusable, problem.message)
+        }
+        if let key = Self.key(of: new), key != Self.key(of: old), keys.isRefused(key) {
+            throw Fault(
+                .certificateUnusable,
+                "the certificate in \(files.certificate) has a key that the cluster refuses")
+        }
+    }
+
     private func forgetError() { state.withLock { ($0.error, $0.loggedError) = (nil, nil) } }
 
-    private func warn(about content: TLSContent) {
+    private func warn(about content: TLSContent, _ certificates: TLSCertificates) {
         if content.isKeyShared {
             logger.warning(
                 "every user of this machine may read the private key of TLS",
                 metadata: ["key": "\(files.key)", "hint": "chmod o= \(files.key)"])
         }
-        if let end = content.validUntil, end < time(nil) {
-            logger.warning(
-                "the certificate for TLS has expired",
-                metadata: ["cert": "\(files.certificate)"])
+        for problem in certificates.problems(for: side, options, at: time(nil)) {
+            if problem.kind == .verification(.expired, isOfLeaf: true) {
+                logger.warning(
+                    "the certificate for TLS has expired",
+                    metadata: ["cert": "\(files.certificate)"])
+            } else if case .server = side {
+                logger.warning(
+                    "TLS handshakes may fail", metadata: ["reason": "\(problem.message)"])
+            }
         }
     }
 }
 
-extension Certificate {
+extension DecodedCertificate {
     /// The host names that the certificate is for, in lower case.
     fileprivate var hostNames: [String] {
-        // Certificates without readable names are for no host.
-        guard let names = try? extensions.subjectAlternativeNames else { return [] }
-        return names.compactMap {
+        (alternativeNames ?? []).compactMap {
             if case .dnsName(let name) = $0 { name.lowercased() } else { nil }
         }
     }

@@ -15,8 +15,8 @@ public struct TLSPort: Sendable {
     ///
     /// - Parameters:
     ///   - takesPlaintext: Whether clients may also do without TLS.
-    ///   - servers: The other servers of the cluster, whose certificates are taken like those of
-    ///     clients.
+    ///   - servers: The other servers of the cluster, whose certificates are accepted although they
+    ///     are not for clients.
     public init(
         _ contexts: TLSContexts, for name: TLSProtocol, takesPlaintext: Bool,
         servers: ServerNames? = nil
@@ -32,13 +32,17 @@ public struct TLSPort: Sendable {
     /// Call it on the connection's event loop, before the connection is active.
     public func secure(_ connection: any Channel) throws {
         let pipeline = connection.pipeline.syncOperations
+        let client = ClientCertificateHandler(principal: contexts.options.principal)
+        let certificate = client.certificate
+        try pipeline.addHandler(client, position: .first)
         if takesPlaintext {
             try pipeline.addHandler(
-                TLSDetector(limits: limits, keys: contexts.keys) { makeHandler() },
+                TLSDetector(limits: limits, keys: contexts.keys) { makeHandler(certificate) },
                 position: .first)
         } else {
             try pipeline.addHandlers(
-                [HandshakeGate(limits), makeHandler(), KeyCheck(contexts.keys)], position: .first)
+                [HandshakeGate(limits), makeHandler(certificate), KeyCheck(contexts.keys)],
+                position: .first)
         }
     }
 
@@ -46,17 +50,16 @@ public struct TLSPort: Sendable {
     public func key(of connection: any Channel) -> [UInt8]? { contexts.keys.key(of: connection) }
 
     /// Whether a client of the port is another server of the cluster.
-    public func isServer(_ owner: CertificateOwner) -> Bool {
-        guard let servers, owner.isForServers else { return false }
-        return contexts.check(for: .clientOrServer, servers).names.match(owner.name) != nil
-    }
+    public func isServer(_ owner: CertificateOwner) -> Bool { owner.isServer }
 
-    private func makeHandler() -> NIOSSLServerHandler {
+    private func makeHandler(_ certificate: PeerCertificate) -> NIOSSLServerHandler {
+        // The context is taken first. If the files change in between, a session that the old
+        // authorities verified must not get a ticket of the new context.
         let context = contexts.context(for: name)
-        guard let servers else { return NIOSSLServerHandler(context: context) }
-        let check = contexts.check(for: .clientOrServer, servers)
+        let check = contexts.check(
+            for: servers == nil ? .client : .clientOrServer, servers ?? ServerNames([]))
         return NIOSSLServerHandler(
             context: context,
-            customVerificationCallbackWithMetadata: check.callback(noting: PeerCertificate()))
+            customVerificationCallbackWithMetadata: check.callback(noting: certificate))
     }
 }

@@ -149,8 +149,4 @@ public struct CertificateAuthority: Sendable {
 extension Timestamp {
     /// The time for the packages that need it so.
     var date: Date { Date(timeIntervalSince1970: Double(rawValue) / 1000) }
-
-    init(_ date: Date) {
-        self.init(milliseconds: Int64((date.timeIntervalSince1970 * 1000).rounded()))
-    }
 }

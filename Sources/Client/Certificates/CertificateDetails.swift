@@ -2,6 +2,7 @@
 
 internal import Bytes
 internal import Crypto
+internal import Encryption
 public import Faults
 public import Records
 internal import SwiftASN1
@@ -34,66 +35,40 @@ public struct CertificateDetails: Sendable, Equatable {
     ///
     /// - Throws: ``Faults/ErrorCode/inputUnreadable`` if there are none, or one is malformed.
     public static func read(pem text: String) throws(Fault) -> [CertificateDetails] {
-        try Certificate.all(in: text).map(CertificateDetails.init)
+        try DecodedCertificate.all(in: text).map(CertificateDetails.init)
     }
 
-    init(_ certificate: Certificate) {
-        let extensions = certificate.extensions
+    init(_ certificate: DecodedCertificate) {
         name = certificate.subject.commonName
         issuer = certificate.issuer.commonName
-        names = certificate.alternativeNames.compactMap(\.text)
-        purposes = ((try? extensions.extendedKeyUsage) ?? nil)?.map(\.text) ?? []
-        if case .isCertificateAuthority? = try? extensions.basicConstraints {
-            isAuthority = true
-        } else {
-            isAuthority = false
-        }
-        notBefore = Timestamp(certificate.notValidBefore)
-        notAfter = Timestamp(certificate.notValidAfter)
-        fingerprint = certificate.fingerprint
+        names = (certificate.alternativeNames ?? []).compactMap(\.text)
+        purposes = ((try? certificate.extensions.extendedKeyUsage) ?? nil)?.map(\.text) ?? []
+        isAuthority = certificate.isAuthority
+        notBefore = Timestamp(milliseconds: Int64(certificate.notBefore) * 1000)
+        notAfter = Timestamp(milliseconds: Int64(certificate.notAfter) * 1000)
+        fingerprint = Hexadecimal.text(SHA256.hash(data: certificate.der))
     }
 }
 
-extension Certificate {
+extension DecodedCertificate {
     /// The certificates of a file's text; it may have keys and other parts as well.
-    static func all(in text: String) throws(Fault) -> [Certificate] {
-        let certificates: [Certificate]
-        do {
-            certificates = try PEMDocument.parseMultiple(pemString: text)
-                .filter { $0.discriminator == defaultPEMDiscriminator }
-                .map { try Certificate(pemDocument: $0) }
-        } catch {
-            throw Fault(.inputUnreadable, "a certificate is malformed: \(error)")
-        }
-        guard !certificates.isEmpty else {
+    static func all(in text: String) throws(Fault) -> [DecodedCertificate] {
+        guard text.contains("-----BEGIN CERTIFICATE-----") else {
             throw Fault(
                 .inputUnreadable, "there is no certificate in PEM",
                 hint: "Convert others with: openssl x509 -inform der -in FILE")
         }
-        return certificates
-    }
-
-    var alternativeNames: [GeneralName] {
-        ((try? extensions.subjectAlternativeNames) ?? nil).map(Array.init) ?? []
-    }
-
-    fileprivate var fingerprint: String {
-        var serializer = DER.Serializer()
-        guard (try? serializer.serialize(self)) != nil else { return "" }
-        return Hexadecimal.text(SHA256.hash(data: serializer.serializedBytes))
+        do {
+            return try all(inPEM: Array(text.utf8))
+        } catch {
+            throw Fault(.inputUnreadable, "a certificate is malformed: \(error)")
+        }
     }
 }
 
-extension DistinguishedName {
+extension SubjectName {
     /// The common name, or all parts if there is none.
-    var commonName: String {
-        for part in self {
-            for attribute in part where attribute.type == .RDNAttributeType.commonName {
-                if let name = String(attribute.value) { return name }
-            }
-        }
-        return "\(self)"
-    }
+    var commonName: String { commonNames.first { !$0.isEmpty } ?? text }
 }
 
 extension GeneralName {

@@ -37,7 +37,7 @@ public struct CertificateKey: Sendable, Equatable {
         } catch {
             throw Fault(.inputUnreadable, "the public key is malformed: \(error)")
         }
-        let certificate = try Certificate.all(in: text)[0]
+        let certificate = try DecodedCertificate.all(in: text)[0]
         let details = CertificateDetails(certificate)
         guard !details.isAuthority else {
             throw Fault(
@@ -47,9 +47,7 @@ public struct CertificateKey: Sendable, Equatable {
         }
         name = details.name
         do {
-            var serializer = DER.Serializer()
-            try serializer.serialize(certificate)
-            fingerprint = try KeyFingerprint.ofCertificate(serializer.serializedBytes)
+            fingerprint = try KeyFingerprint.ofCertificate(certificate.der)
         } catch {
             throw Fault(.inputUnreadable, "the certificate has a key of an unknown kind")
         }

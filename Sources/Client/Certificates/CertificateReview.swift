@@ -2,10 +2,7 @@
 
 internal import Encryption
 public import Faults
-internal import FoundationEssentials
 public import Records
-internal import SwiftASN1
-@_spi(FixedExpiryValidationTime) internal import X509
 
 /// The judgement of a client on the certificates that a server shows.
 ///
@@ -34,8 +31,8 @@ public struct CertificateReview: Sendable {
     public let certificate: CertificateDetails
     public private(set) var problems: [Problem] = []
 
-    private let leaf: Certificate
-    private let others: [Certificate]
+    /// The server's certificates, its own first.
+    private let chain: [DecodedCertificate]
 
     /// Judges certificates as a client does that connects to a host.
     ///
@@ -46,41 +43,47 @@ public struct CertificateReview: Sendable {
         of server: ServerCertificates, authorities: String?, now: Timestamp
     ) async throws(Fault) {
         do {
-            let all = try server.encoded.map { try Certificate(derEncoded: $0) }
-            guard let first = all.first else {
-                throw Fault(.unexpectedAnswer, "the server has shown no certificate")
-            }
-            leaf = first
-            others = Array(all.dropFirst())
+            chain = try server.encoded.map { try DecodedCertificate(der: $0) }
         } catch {
-            throw error as? Fault
-                ?? Fault(.unexpectedAnswer, "the server's certificate is malformed: \(error)")
+            throw Fault(.unexpectedAnswer, "the server's certificate is malformed: \(error)")
+        }
+        guard let leaf = chain.first else {
+            throw Fault(.unexpectedAnswer, "the server has shown no certificate")
         }
         certificate = CertificateDetails(leaf)
-        judgeTime(now)
-        await judgeName(server.host)
-        judgePurpose()
-        try await judgeChain(authorities)
+        let trusted: [DecodedCertificate] =
+            if let authorities { try DecodedCertificate.all(in: authorities) } else {
+                DecodedCertificate.ofSystem()
+            }
+        let verifier = CertificateVerifier(trusting: trusted)
+        judgeTime(verifier, Int(now.rawValue / 1000))
+        judgeName(of: leaf, server.host)
+        judgePurpose(verifier)
+        judgeChain(verifier, isOfSystem: authorities == nil)
     }
 
-    private mutating func judgeTime(_ now: Timestamp) {
-        for certificate in [leaf] + others {
+    private mutating func judgeTime(_ verifier: CertificateVerifier, _ now: Int) {
+        let clock = "correct the clock here, or that on which it was issued"
+        for certificate in chain {
             let name = certificate.subject.commonName
-            if now.date > certificate.notValidAfter {
+            if now > certificate.notAfter {
                 add(.time, "the certificate of \(name) has expired", "issue another one")
-            } else if now.date < certificate.notValidBefore {
-                add(
-                    .time, "the certificate of \(name) is not valid yet",
-                    "correct the clock here, or that on which it was issued")
+            } else if now < certificate.notBefore {
+                add(.time, "the certificate of \(name) is not valid yet", clock)
             }
         }
+        // The server need not send the trusted certificates.
+        guard problems.isEmpty,
+            let failure = verifier.failure(of: chain.map(\.der), for: nil, at: now),
+            failure.kind == .expired || failure.kind == .notYetValid
+        else { return }
+        add(
+            .time, failure.text(about: "the certificate"),
+            failure.kind == .expired ? "renew the CA's certificate" : clock)
     }
 
-    private mutating func judgeName(_ host: String) async {
-        let isAddress = IPAddress.bytes(host) != nil
-        let policy = ServerIdentityPolicy(
-            serverHostname: isAddress ? nil : host, serverIP: isAddress ? host : nil)
-        guard await !isAccepted(by: policy) else { return }
+    private mutating func judgeName(of leaf: DecodedCertificate, _ host: String) {
+        guard !leaf.matches(host: host) else { return }
         let names =
             certificate.names.isEmpty ? "no host" : certificate.names.joined(separator: ", ")
         add(
@@ -88,46 +91,34 @@ public struct CertificateReview: Sendable {
             "connect to a name that it has, or issue one that names \(host) too")
     }
 
-    /// Whether the server's certificate alone meets a policy.
-    private func isAccepted(by policy: ServerIdentityPolicy) async -> Bool {
-        var verifier = Verifier(rootCertificates: CertificateStore([leaf])) {
-            AnyExtension()
-            policy
-        }
-        if case .validCertificate = await verifier.validate(
-            leaf: leaf, intermediates: CertificateStore())
-        {
-            return true
-        }
-        return false
-    }
-
-    private mutating func judgePurpose() {
-        guard !leaf.serves(.serverAuth) else { return }
+    private mutating func judgePurpose(_ verifier: CertificateVerifier) {
+        // An untrusted chain is still checked as far as the server has sent it.
+        let failure = [verifier, CertificateVerifier(trusting: chain)]
+            .compactMap { $0.failure(of: chain.map(\.der), for: .server, at: nil) }
+            .first { $0.kind == .notForServers }
+        guard let failure else { return }
+        let purposes = certificate.purposes
+        let isOfLeaf = failure.authority == nil && !purposes.isEmpty && !purposes.contains("server")
         add(
             .purpose,
-            "the certificate is not for servers, only for: "
-                + certificate.purposes.joined(separator: ", "),
-            "issue one with the purpose 'server auth'")
+            failure.text(about: "the certificate")
+                + (isOfLeaf ? ", only for: \(purposes.joined(separator: ", "))" : ""),
+            failure.authority == nil
+                ? "issue one with the purpose 'server auth'"
+                : "issue one from a CA that has the purpose 'server auth'")
     }
 
-    private mutating func judgeChain(_ authorities: String?) async throws(Fault) {
-        let roots = try authorities.map { text throws(Fault) in
-            CertificateStore(try Certificate.all(in: text))
+    private mutating func judgeChain(_ verifier: CertificateVerifier, isOfSystem: Bool) {
+        guard let failure = verifier.failure(of: chain.map(\.der), for: nil, at: nil) else {
+            return
         }
-        // Validity is judged apart: at some time in it, the chain must hold.
-        let time = max(
-            leaf.notValidBefore, others.map(\.notValidBefore).max() ?? leaf.notValidBefore)
-        var verifier = Verifier(rootCertificates: roots ?? .systemTrustRoots) {
-            AnyExtension()
-            RFC5280Policy(fixedExpiryValidationTime: time)
+        guard failure.kind == .untrusted else {
+            return add(.chain, failure.text(about: "the certificate"), "issue another one")
         }
-        let result = await verifier.validate(leaf: leaf, intermediates: CertificateStore(others))
-        if case .validCertificate = result { return }
-        let issuer = (others.last ?? leaf).issuer.commonName
+        let issuer = chain.last?.issuer.commonName ?? certificate.issuer
         add(
             .chain, "no trusted CA has issued the certificate; it comes from \(issuer)",
-            authorities == nil
+            isOfSystem
                 ? "name the CA's certificate with --ca, and in the settings of clients"
                 : "use the certificate of the CA that issued it, or let the server send those between"
         )
@@ -135,20 +126,5 @@ public struct CertificateReview: Sendable {
 
     private mutating func add(_ aspect: Aspect, _ message: String, _ remedy: String) {
         problems.append(Problem(aspect: aspect, message: message, remedy: remedy))
-    }
-}
-
-/// Accepts the extensions that other checks read, so that a critical one ends no verification.
-private struct AnyExtension: VerifierPolicy {
-    let verifyingCriticalExtensions: [ASN1ObjectIdentifier] = [
-        .X509ExtensionID.basicConstraints, .X509ExtensionID.keyUsage,
-        .X509ExtensionID.extendedKeyUsage, .X509ExtensionID.nameConstraints,
-        .X509ExtensionID.subjectAlternativeName,
-    ]
-
-    func chainMeetsPolicyRequirements(
-        chain: UnverifiedCertificateChain
-    ) async -> PolicyEvaluationResult {
-        .meetsPolicy
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Encryption
 public import Faults
 internal import Glibc
 internal import NIOCore
@@ -28,7 +29,7 @@ public struct ServerCertificates: Sendable {
         let shown = eventLoop.makePromise(of: [[UInt8]].self)
         let limit = TimeAmount(timeout)
         do {
-            let context = try NIOSSLContext(configuration: configuration)
+            let context = try NIOSSLContext(configuration: .base(legacyCiphers: true))
             let channel = try await ClientBootstrap(group: eventLoop).connectTimeout(limit)
                 .channelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
@@ -71,12 +72,6 @@ public struct ServerCertificates: Sendable {
         guard let error = error as? NIOConnectionError else { return "\(error)" }
         guard let first = error.connectionErrors.first?.error else { return "its name is unknown" }
         return (first as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(first)"
-    }
-
-    private static var configuration: TLSConfiguration {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.minimumTLSVersion = .tlsv12
-        return configuration
     }
 }
 

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import SwiftASN1
 import TestSupport
 import Testing
-import X509
 
 @testable import Encryption
 
@@ -18,50 +16,55 @@ struct CertificateCheckTests {
     private func check(
         _ identity: TestAuthority.Identity, names: [String] = ["spiffe://a/server/*", "server"],
         owner: CertificateCheck.Owner = .server
-    ) async throws -> ServerNames.Match? {
+    ) throws -> ServerNames.Match? {
         let check = CertificateCheck(
-            authorities: CertificateStore([try Certificate(pemEncoded: authority.certificate)]),
+            verifier: CertificateVerifier(trusting: try decode(authority.certificate)),
             names: ServerNames(names), owner: owner)
-        return try await check.match([try Certificate(pemEncoded: identity.certificate)])
+        return try check.match(try decode(identity.certificate).map(\.der))
+    }
+
+    private func decode(_ text: String) throws -> [DecodedCertificate] {
+        try DecodedCertificate.all(inPEM: Array(text.utf8))
     }
 
     private func refusal(
         _ identity: TestAuthority.Identity, owner: CertificateCheck.Owner = .server
-    ) async throws -> String {
-        let error = try await #require(throws: CertificateCheck.Refusal.self) {
-            _ = try await check(identity, owner: owner)
+    ) throws -> String {
+        let error = try #require(throws: VerificationFailure.self) {
+            _ = try check(identity, owner: owner)
         }
-        return error.reason
+        return error.text(about: "it")
     }
 
     @Test("a server is known by its address, or else by its common name")
-    func names() async throws {
+    func names() throws {
         let one = try authority.issue("x", address: "spiffe://a/server/one", for: [.server])
-        #expect(try await check(one) == .node("one"))
-        #expect(try await check(try authority.issue("server")) == .anyServer)
+        #expect(try check(one) == .node("one"))
+        #expect(try check(try authority.issue("server")) == .anyServer)
         // An address comes before the common name.
         let client = try authority.issue("server", address: "spiffe://a/client/one")
-        #expect(try await refusal(client).contains("not in tls.servers"))
+        #expect(try refusal(client).contains("not in tls.servers"))
     }
 
     @Test("a certificate of a client, of a stranger and an expired one are refused")
-    func strangers() async throws {
+    func strangers() throws {
         let client = try authority.issue("server", for: [.client])
-        #expect(try await refusal(client).contains("not for servers"))
+        #expect(try refusal(client).contains("not for servers"))
         let stranger = try TestAuthority("Other CA").issue("server")
-        #expect(try await refusal(stranger).contains("not signed by an authority"))
+        #expect(try refusal(stranger).contains("not signed by an authority"))
         let old = try authority.issue("server", until: .now - 60)
-        #expect(try await refusal(old).contains("expired"))
+        #expect(try refusal(old).contains("expired"))
     }
 
     @Test("a port for clients takes clients and servers")
-    func clients() async throws {
+    func clients() throws {
         let client = try authority.issue("anybody", for: [.client])
-        #expect(try await check(client, owner: .clientOrServer) == nil)
+        #expect(try check(client, owner: .clientOrServer) == nil)
         let server = try authority.issue("server", for: [.server])
-        #expect(try await check(server, owner: .clientOrServer) == .anyServer)
+        #expect(try check(server, owner: .clientOrServer) == .anyServer)
         let other = try authority.issue("web", for: [.server])
-        #expect(try await refusal(other, owner: .clientOrServer).contains("not in tls.servers"))
+        #expect(try refusal(other, owner: .clientOrServer).contains("not for clients"))
+        #expect(try refusal(server, owner: .client).contains("not for clients"))
     }
 
     @Test("a session that is resumed shows no certificate")
@@ -78,12 +81,28 @@ struct CertificateCheckTests {
     func defaults() throws {
         func names(_ name: String, _ address: String? = nil) throws -> ServerNames? {
             let identity = try authority.issue(name, address: address)
-            return ServerNames(like: try Certificate(pemEncoded: identity.certificate))
+            return ServerNames(like: try decode(identity.certificate)[0])
         }
         #expect(try names("server") == ServerNames(["server"]))
         #expect(try names("x", "spiffe://a/server/one") == ServerNames(["spiffe://a/server/*"]))
         #expect(try names("x", "spiffe://a/other/one") == ServerNames(["spiffe://a/other/one"]))
         #expect(ServerNames(["spiffe://a/server/*"]).match("spiffe://a/server/") == nil)
         #expect(ServerNames(["spiffe://a/server/*"]).match("spiffe://a/server/b/c") == nil)
+    }
+
+    @Test("names are compared as bytes")
+    func bytes() {
+        #expect(ServerNames(["Kafka"]).match("\u{212A}afka") == nil)
+        #expect(ServerNames(["spiffe://a/*"]).match("spiffe://a/b/\u{301}c") == nil)
+    }
+
+    @Test(
+        "bytes that are no certificate are refused",
+        arguments: [[], [[]], [[0x30, 0x03, 1]]] as [[[UInt8]]])
+    func malformed(chain: [[UInt8]]) throws {
+        let verifier = CertificateVerifier(trusting: try decode(authority.certificate))
+        #expect(
+            verifier.failure(of: chain, for: nil, at: nil)?.kind == .invalid("it cannot be decoded")
+        )
     }
 }

@@ -118,7 +118,7 @@ final class FrameHandler: ChannelInboundHandler {
         guard let peer = handshake.other?.identity else { return }
         if certificate?.isMissing == true { return fail("it resumed a TLS session") }
         // Otherwise any server could speak for any other.
-        if let node = certificate?.node, node != peer.name {
+        if let node = certificate?.node, !node.utf8.elementsEqual(peer.name.utf8) {
             return fail("its certificate is that of \(node)")
         }
         deadline?.cancel()

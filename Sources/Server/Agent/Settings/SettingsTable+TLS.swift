@@ -9,7 +9,8 @@ extension SettingsTable {
                 The server's certificate in PEM form, followed by the authorities between it and the \
                 root, if there are any. With it and tls.key, gRPC and Kafka clients connect with TLS \
                 1.2 or 1.3. The files of TLS are read again every 10 seconds and at SIGHUP: new \
-                connections use what has changed, open ones stay.
+                connections use what has changed, open ones stay. An expired or otherwise unusable \
+                certificate does not replace a valid one.
                 """),
         .path(
             "tls.key", \.tls.key, isOptional: true,
@@ -26,6 +27,19 @@ extension SettingsTable {
                 Whether a client must show a certificate that tls.ca has signed: auto requires one \
                 where tls.ca is set. With optional a client may have none, but not an invalid one.
                 """),
+        .choice(
+            "tls.principal", \.tls.principal,
+            about: """
+                The principal of a client with a certificate. With name it is the spiffe:// URI, or else \
+                the common name. With dn it is the subject in RFC 2253 form, as in Kafka: \
+                CN=orders,O=Example. Use the same value on all servers.
+                """),
+        .choice(
+            "tls.ciphers", \.tls.ciphers,
+            about: """
+                The TLS 1.2 cipher suites of the client ports. With legacy they include RSA key exchange, \
+                for old clients: anyone who later obtains the server's key can decrypt such connections.
+                """),
         SettingDefinition(
             "tls.servers", \.tls.servers, range: "names, several with commas between, or nothing",
             about: """
@@ -35,8 +49,9 @@ extension SettingsTable {
                 """,
             takesList: true, render: { $0.joined(separator: ", ") },
             parse: { text in
-                text.split(separator: ",").map { part in
-                    String(part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
+                text.unicodeScalars.split(separator: ",").map { part in
+                    let name = part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed()
+                    return String(String.UnicodeScalarView(name))
                 }
             }),
         .choice(

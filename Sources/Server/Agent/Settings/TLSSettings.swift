@@ -23,6 +23,21 @@ public struct TLSSettings: Sendable, Equatable {
         case none
     }
 
+    /// The part of a client's certificate that is the name of its principal.
+    public enum PrincipalName: String, Sendable, Equatable, CaseIterable {
+        /// The `spiffe://` URI, else the common name.
+        case name
+        /// The subject in RFC 2253 form.
+        case dn
+    }
+
+    /// The cipher suites that the client ports offer with TLS 1.2.
+    public enum Ciphers: String, Sendable, Equatable, CaseIterable {
+        case forwardSecret = "forward_secret"
+        /// Also those with RSA key exchange.
+        case legacy
+    }
+
     /// The path of the server's certificate; empty for none.
     public var certificate = ""
     /// The path of its private key.
@@ -35,6 +50,10 @@ public struct TLSSettings: Sendable, Equatable {
     public var clientAuthentication = ClientAuthentication.auto
     /// Whether the ports take TLS.
     public var mode = Mode.auto
+    /// The part of a client's certificate that is the name of its principal.
+    public var principal = PrincipalName.name
+    /// The cipher suites that the client ports offer with TLS 1.2.
+    public var ciphers = Ciphers.forwardSecret
     /// The exceptions for the gRPC port.
     public var grpc = Port()
     /// The exceptions for the Kafka port.
@@ -96,14 +115,34 @@ extension Settings {
         listen.insecureAllowPlaintext || tls.mode(of: port) == .required
     }
 
-    /// TLS of a port for clients, where the other servers of a cluster are clients too; `nil` without
-    /// TLS.
+    /// The options of TLS that apply to all ports.
+    var tlsOptions: TLSOptions {
+        var options = TLSOptions()
+        options.principal = tls.principal == .dn ? .distinguishedName : .name
+        options.offersLegacyCiphers = tls.ciphers == .legacy
+        if listen.peersAddress != nil, tls.mode(of: .servers) != .off {
+            options.servers = ServerNames(tls.servers)
+            options.node = nodeID
+        }
+        let advertised = [
+            (TLSProtocol.grpc, listen.grpcAdvertise), (.kafka, listen.kafkaAdvertise),
+        ]
+        for (port, address) in advertised where tls.mode(of: port) != .off {
+            guard let host = ListenAddress(address)?.host, !options.advertisedHosts.contains(host)
+            else { continue }
+            options.advertisedHosts.append(host)
+        }
+        return options
+    }
+
+    /// TLS of a port for clients; `nil` without TLS.
     func tlsPort(_ contexts: TLSContexts, for name: TLSProtocol) -> TLSPort? {
         let mode = tls.mode(of: name)
         guard mode != .off else { return nil }
-        let isAlone = listen.peersAddress == nil || tls.clients(of: name) == .none
+        // The other servers forward requests to the gRPC port, and connect to no other client port.
+        let acceptsServers = name == .grpc && listen.peersAddress != nil
         return TLSPort(
             contexts, for: name, takesPlaintext: mode == .optional,
-            servers: isAlone ? nil : ServerNames(tls.servers))
+            servers: acceptsServers ? ServerNames(tls.servers) : nil)
     }
 }
