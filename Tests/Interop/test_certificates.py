@@ -104,3 +104,19 @@ def test_keys_are_private_and_nothing_is_overwritten(cert):
     assert (cert.folder / "ca-key.pem").read_bytes() == before
     rows = json.loads(cert("show", "certs/ca.pem", "certs/server.pem", "-o", "json").stdout)
     assert [row["for"] for row in rows] == ["ca", "server client"]
+
+
+def test_commands_work_inside_the_folder_and_save_keeps_a_certificate(binary, cert, tmp_path):
+    def run(*arguments):
+        return subprocess.run(
+            [binary, "cert", "client", *arguments], cwd=cert.folder, capture_output=True,
+            text=True, timeout=60, env={"XDG_CONFIG_HOME": str(tmp_path)})
+
+    file = cert.folder / "orders-client.pem"
+    before = file.read_bytes()
+    assert "exists already" in run("orders", "--save", "--days", "7").stderr
+    assert run("orders", "--save").returncode == 0
+    assert str(file) in (tmp_path / "cordwood/client.yaml").read_text()
+    assert file.read_bytes() == before
+    assert run("billing").returncode == 0
+    assert (cert.folder / "billing-client.pem").exists() and not (cert.folder / "certs").exists()

@@ -97,8 +97,11 @@ struct CertClientCommand: Verb {
             """
             Writes NAME-client.pem and NAME-client-key.pem, signed by the CA in the same directory. They \
             are not good for servers. With --save, cordwood itself connects with them from then on: \
-            ~/.config/cordwood/client.yaml names them.
+            ~/.config/cordwood/client.yaml names them. If they exist already, --save keeps them, \
+            unless --replace is given.
             """))
+
+    private static let defaultDays = 365
 
     @Argument(help: "Who the client is.")
     var name: String
@@ -107,7 +110,7 @@ struct CertClientCommand: Verb {
     var uri: String?
 
     @Option(help: "For how many days it is valid.")
-    var days = 365
+    var days = CertClientCommand.defaultDays
 
     @Flag(help: "Name the files in client.yaml, so that cordwood uses them.")
     var save = false
@@ -123,7 +126,12 @@ struct CertClientCommand: Verb {
             save
             ? try ClientFileChange(
                 to: folder.clientFiles(file), replace: folder.replace, in: session) : nil
-        try await folder.issue(request, as: file, in: session)
+        // Options for a new certificate must not be ignored, so they lead to "exists already".
+        if save, !folder.replace, uri == nil, days == Self.defaultDays, folder.contains(file) {
+            session.console.say("kept the existing certificate of \(Listing.printable(name))")
+        } else {
+            try await folder.issue(request, as: file, in: session)
+        }
         try await change?.write(in: session)
     }
 }

@@ -48,7 +48,7 @@ struct CertCheckCommand: Verb {
         discussion: examples(
             "cordwood cert check db1.example.org:8400 --ca certs/ca.pem",
             "cordwood cert check db1.example.org:9092 --ca certs/ca.pem -o json",
-            "Ends with 1 if clients would refuse it."))
+            "Exits with status 1 if clients would refuse it."))
 
     @Argument(help: "The server, as clients name it.")
     var server: String

@@ -11,12 +11,35 @@ internal import PosixDisk
 /// The options for the directory with certificates and keys.
 struct CertificateFolder: ParsableArguments {
     @Option(
-        help: ArgumentHelp("Where the files are written.", valueName: "path"),
+        name: .customLong("dir"),
+        help: ArgumentHelp(
+            """
+            Where the files are written. (default: certs, or the current directory if only that has a CA)
+            """, valueName: "path"),
         completion: .directory)
-    var dir = "certs"
+    var named: String?
 
     @Flag(help: "Replace files that exist.")
     var replace = false
+
+    /// The directory that is named, else the one that has a CA.
+    var dir: String {
+        get {
+            if let named { return named }
+            let isHere = Self.exists("ca.pem") && Self.exists("ca-key.pem")
+            return isHere && !Self.exists("certs/ca.pem") ? "." : "certs"
+        }
+        set { named = newValue }
+    }
+
+    private static func exists(_ path: String) -> Bool {
+        FileManager.default.fileExists(atPath: path)
+    }
+
+    /// Whether `NAME.pem` and `NAME-key.pem` exist.
+    func contains(_ name: String) -> Bool {
+        Self.exists(path("\(name).pem")) && Self.exists(path("\(name)-key.pem"))
+    }
 
     /// Rejects what cannot be the name of a file in the directory.
     static func check(_ name: String) throws(Fault) {
