@@ -12,6 +12,11 @@ public final class MeterRegistry: MetricsFactory, Sendable {
     struct Label: Hashable, Sendable {
         var name: String
         var value: String
+
+        /// Compares values byte by byte, as Prometheus does.
+        static func == (left: Label, right: Label) -> Bool {
+            left.name == right.name && left.value.utf8.elementsEqual(right.value.utf8)
+        }
     }
 
     enum Meter: Sendable {

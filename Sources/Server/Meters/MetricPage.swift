@@ -25,7 +25,7 @@ public struct MetricPage {
         var metric: MetricDefinition
         var lines: [UInt8] = []
         /// Counters without the labels that are left out, by the labels that remain.
-        var sums: [String: Double] = [:]
+        var sums: [[UInt8]: Double] = [:]
     }
 
     /// Labels whose values are names that not everybody may know.
@@ -87,7 +87,7 @@ public struct MetricPage {
         for (exponent, bound, count) in bounds + infinite {
             let separator = text.isEmpty ? "" : ","
             lines.appendSample(
-                "\(name)_bucket", "\(text)\(separator)le=\"\(bound)\"", Double(count),
+                "\(name)_bucket", text + Array("\(separator)le=\"\(bound)\"".utf8), Double(count),
                 endsLine: false)
             if format == .openMetrics, let exemplar = histogram.exemplars[exponent] {
                 lines += " # {trace_id=\"\(exemplar.trace)\"} \(exemplar.value)".utf8
@@ -111,7 +111,7 @@ public struct MetricPage {
     /// The page's text.
     public consuming func finish() -> [UInt8] {
         var dropped = Family(metric: .droppedSeries)
-        dropped.sums[""] = droppedCount
+        dropped.sums[[]] = droppedCount
         families[MetricDefinition.droppedSeries.name] = dropped
         var text: [UInt8] = []
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
@@ -125,7 +125,8 @@ public struct MetricPage {
             }
             text += "# TYPE \(title) \(family.metric.kind.rawValue)\n".utf8
             text += family.lines
-            for (labels, sum) in family.sums.sorted(by: { $0.key < $1.key }) {
+            let sums = family.sums.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+            for (labels, sum) in sums {
                 text.appendSample(name, labels, sum)
             }
         }
@@ -133,24 +134,39 @@ public struct MetricPage {
         return text
     }
 
-    private static func text(of names: [String], _ values: [String]) -> String {
-        zip(names, values).map { "\($0)=\"\(escape($1))\"" }.joined(separator: ",")
-    }
-
-    private static func escape(_ value: String) -> String {
-        guard value.utf8.contains(where: { [0x22, 0x5c, 0x0a].contains($0) }) else { return value }
-        return value.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
-            .replacing("\n", with: "\\n")
+    /// Formats labels as `name="value",name="value"`.
+    ///
+    /// Escapes bytes: as a `Character`, a quote with a combining mark or a CRLF would be missed.
+    private static func text(of names: [String], _ values: [String]) -> [UInt8] {
+        var text: [UInt8] = []
+        for (name, value) in zip(names, values) {
+            if !text.isEmpty { text.append(UInt8(ascii: ",")) }
+            text += name.utf8
+            text += "=\"".utf8
+            for byte in value.utf8 {
+                switch byte {
+                case UInt8(ascii: "\\"), UInt8(ascii: "\""): text += [UInt8(ascii: "\\"), byte]
+                case UInt8(ascii: "\n"): text += #"\n"#.utf8
+                default: text.append(byte)
+                }
+            }
+            text.append(UInt8(ascii: "\""))
+        }
+        return text
     }
 }
 
 extension [UInt8] {
     /// Appends a line such as `name{labels} 1.5`.
     fileprivate mutating func appendSample(
-        _ name: String, _ labels: String, _ value: Double, endsLine: Bool = true
+        _ name: String, _ labels: [UInt8], _ value: Double, endsLine: Bool = true
     ) {
         append(contentsOf: name.utf8)
-        if !labels.isEmpty { append(contentsOf: "{\(labels)}".utf8) }
+        if !labels.isEmpty {
+            append(UInt8(ascii: "{"))
+            append(contentsOf: labels)
+            append(UInt8(ascii: "}"))
+        }
         append(UInt8(ascii: " "))
         append(contentsOf: Self.text(of: value).utf8)
         if endsLine { append(UInt8(ascii: "\n")) }

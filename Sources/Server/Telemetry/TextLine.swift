@@ -72,7 +72,8 @@ enum TextLine {
     }
 
     private static func appendValue(_ text: String, to line: inout String) {
-        let needsQuotes = text.isEmpty || text.contains { $0 == " " || $0 == "=" || $0 == "\"" }
+        // Search bytes: as a `Character`, a delimiter with a combining mark would be missed.
+        let needsQuotes = text.isEmpty || text.utf8.contains { #" ="\"#.utf8.contains($0) }
         if needsQuotes { line += "\"" }
         appendEscaped(text, to: &line, quote: needsQuotes)
         if needsQuotes { line += "\"" }
@@ -87,6 +88,7 @@ enum TextLine {
             case "\r": line += "\\r"
             case "\t": line += "\\t"
             case "\"" where quote: line += "\\\""
+            case "\\" where quote: line += "\\\\"
             case _ where scalar.isHarmful:
                 line += "\\u{\(Hexadecimal.text(UInt64(scalar.value), digits: 4))}"
             default: line.unicodeScalars.append(scalar)

@@ -35,6 +35,32 @@ struct MetricPageTests {
                 """)
     }
 
+    @Test(
+        "a value is escaped byte by byte",
+        arguments: [
+            ("a\r\n", "a\r\\n"), ("\"\u{301}", "\\\"\u{301}"), ("\\\u{200d}", "\\\\\u{200d}"),
+            ("\u{600}\"", "\u{600}\\\""),
+        ])
+    func escapedBytes(_ value: String, _ escaped: String) {
+        var page = MetricPage(.text)
+        page.add(.groupMembers, 1, [value])
+        let lines = page.finish().split(separator: UInt8(ascii: "\n")).map { Array($0) }
+        let name = MetricDefinition.groupMembers.name
+        #expect(lines.contains(Array("\(name){group=\"\(escaped)\"} 1".utf8)))
+    }
+
+    @Test("two spellings of a label's value are two series")
+    func spellings() {
+        let registry = MeterRegistry()
+        registry.makeCounter(label: "c", dimensions: [("l", "\u{e9}")]).increment(by: 1)
+        registry.makeCounter(label: "c", dimensions: [("l", "e\u{301}")]).increment(by: 2)
+        var page = MetricPage(.text)
+        registry.add(to: &page)
+        let lines = page.finish().split(separator: UInt8(ascii: "\n")).map { Array($0) }
+        #expect(lines.contains(Array("c{l=\"\u{e9}\"} 1".utf8)))
+        #expect(lines.contains(Array("c{l=\"e\u{301}\"} 2".utf8)))
+    }
+
     @Test("OpenMetrics names counters without their ending, and shows traces")
     func openMetrics() {
         let meters = ServerMeters()

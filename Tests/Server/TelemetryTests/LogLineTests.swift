@@ -126,6 +126,19 @@ struct LogLineTests {
             ])
     }
 
+    @Test(
+        "a value cannot add a field to a line of text",
+        arguments: [
+            ("a \u{301}b=\u{301}c", "\"a \u{301}b=\u{301}c\""),
+            ("\"\u{301}", "\"\\\"\u{301}\""), (#"a\" b=c"#, #""a\\\" b=c""#),
+        ])
+    func quoting(_ value: String, _ expected: String) {
+        let lines = Lines()
+        lines.output(.text(isColoured: false)).logger(label: "x").warning(
+            "m", metadata: ["group": "\(value)"])
+        #expect(lines.all == ["2026-01-31T10:00:00.123Z WARN  m  group=\(expected)\n"])
+    }
+
     @Test("colours are only for terminals that want them")
     func colours() {
         typealias Case = (LogFormat, Bool, [String: String], LogOutput.Style)
