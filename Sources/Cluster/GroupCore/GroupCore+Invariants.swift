@@ -7,7 +7,7 @@ extension GroupCore {
     /// Traps if an invariant is broken; walks through the whole state.
     public func checkInvariants() {
         precondition(turn.effects.isEmpty, "\(turn.effects.count) effects were not handed out")
-        precondition(groups.ids == groups.ids.sorted(), "the groups are not in order")
+        precondition(groups.ids.isAscending, "the groups are not in order")
         precondition(deadlines.count <= 2 * groups.count + 64, "\(deadlines.count) deadlines")
         var waitingCount = 0
         for id in groups.ids {
@@ -15,7 +15,7 @@ extension GroupCore {
                 preconditionFailure("the group \(id) is listed and not there")
             }
             group.checkInvariants(turn)
-            let underWay = turn.appends.filter { $0.group == id }
+            let underWay = turn.appends.filter { $0.group?.isSame(as: id) == true }
             precondition(
                 group.appendsUnderWay == underWay.count,
                 "\(id): \(group.appendsUnderWay) appends, not \(underWay.count)")
@@ -48,7 +48,7 @@ extension GroupCore {
 
 extension Group {
     fileprivate func checkInvariants(_ turn: Turn) {
-        precondition(members.keys == members.keys.sorted(), "\(id): members are not in order")
+        precondition(members.keys.isAscending, "\(id): members are not in order")
         precondition(members.keys == members.values.map(\.id), "\(id): keys of other members")
         let statics = members.values.compactMap { member in
             member.instanceID.map { ($0, member.id) }
@@ -111,4 +111,9 @@ extension Group {
         precondition(
             unsynced.keys.allSatisfy { members.contains($0) }, "\(id): a stranger is to sync")
     }
+}
+
+extension [String] {
+    /// Whether the ids are distinct and ordered by their bytes.
+    fileprivate var isAscending: Bool { zip(self, dropFirst()).allSatisfy { $0.precedes($1) } }
 }

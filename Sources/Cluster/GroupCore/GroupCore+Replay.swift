@@ -55,11 +55,12 @@ extension GroupCore {
     ) -> (records: [GroupRecord], next: SnapshotPosition?) {
         precondition(countMax > 0, "a part has room for \(countMax) records")
         var records: [GroupRecord] = []
-        let start = groups.ids.partitionPoint { $0 < position?.group ?? "" }
+        let start = groups.ids.partitionPoint { $0.precedes(position?.group ?? "") }
         for id in groups.ids[start...] {
             guard let group = groups[id] else { continue }
             let all = group.records
-            let given = id == position?.group ? min(position?.count ?? 0, all.count) : 0
+            let isResumed = position?.group.isSame(as: id) == true
+            let given = isResumed ? min(position?.count ?? 0, all.count) : 0
             let taken = all[given...].prefix(countMax - records.count)
             records += taken
             if given + taken.count < all.count || records.count == countMax {

@@ -94,10 +94,10 @@ extension GroupCore {
     }
 
     private mutating func describe(_ request: DescribeGroups, _ id: RequestID) {
-        var seen: Set<String> = []
+        var seen: Set<HashedID> = []
         let described = request.groupIDs.map { groupID in
             // Describe each group once: repeats would inflate the response.
-            let isNew = seen.insert(groupID).inserted
+            let isNew = seen.insert(HashedID(groupID)).inserted
             if isNew, let group = groups[groupID] { return group.description }
             return DescribeGroups.Group(
                 groupID: groupID, error: isNew ? .groupIDNotFound : .invalidRequest, state: .dead,

@@ -53,7 +53,7 @@ struct TopReport {
     init(_ now: [ServerFigures], since before: [ServerFigures]) {
         let earlier = Dictionary(before.map { ($0.number, $0) }) { $1 }
         var topics: [String: (rates: Rates, seconds: Double, batches: Double)] = [:]
-        var groups: [[String]: Group] = [:]
+        var groups: [[[UInt8]]: Group] = [:]
         var servers: [Server] = []
         for figures in now {
             // Counts that fall show a restart.
@@ -78,12 +78,13 @@ struct TopReport {
                 topics[topic.name]?.batches += rate(topic.batchesIn, old?.batchesIn)
             }
             for lag in figures.groups where lag.records > 0 {
+                let key = [Array(lag.group.utf8), Array(lag.topic.utf8)]
                 var group =
-                    groups[[lag.group, lag.topic]]
+                    groups[key]
                     ?? Group(name: lag.group, topic: lag.topic, records: 0, age: .zero)
                 group.records += lag.records
                 group.age = max(group.age, lag.age)
-                groups[[lag.group, lag.topic]] = group
+                groups[key] = group
             }
             let used = (figures.processorTime - (past?.processorTime ?? .zero)).seconds
             servers.append(

@@ -21,11 +21,15 @@ extension CordwoodClient {
             }
             groups += answer.groups.map(ConsumerGroup.init)
             // Page tokens must increase, or a faulty server could keep this loop running for ever.
-            guard answer.nextPageToken.isEmpty || answer.nextPageToken > request.pageToken else {
+            // Two spellings of one name are equal as strings, and are ordered by their bytes.
+            let (last, next) = (request.pageToken, answer.nextPageToken)
+            let isLater =
+                last == next ? last.utf8.lexicographicallyPrecedes(next.utf8) : last < next
+            guard next.isEmpty || isLater else {
                 throw CordwoodError(
                     .unexpectedAnswer, "the server's pages of groups are not in order")
             }
-            request.pageToken = answer.nextPageToken
+            request.pageToken = next
         } while !request.pageToken.isEmpty
         return groups
     }

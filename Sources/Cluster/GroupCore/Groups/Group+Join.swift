@@ -83,7 +83,7 @@ extension Group {
     /// Whether the request offers a protocol that all other members support.
     private func sharesProtocol(_ request: JoinGroup, without memberID: String) -> Bool {
         guard !members.isEmpty else { return true }
-        guard protocolType == request.protocolType else { return false }
+        guard protocolType.isSame(as: request.protocolType) else { return false }
         return request.protocols.contains { offer in
             members.values.allSatisfy { $0.id == memberID || $0.supports(offer.name) }
         }

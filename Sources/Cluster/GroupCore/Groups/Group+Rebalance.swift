@@ -124,7 +124,9 @@ extension Group {
         }
         var votes = [Int](repeating: 0, count: candidates.count)
         for member in members.values {
-            let vote = member.protocols.lazy.compactMap { candidates.firstIndex(of: $0.name) }.first
+            let vote = member.protocols.lazy.compactMap { offer in
+                candidates.firstIndex { $0.isSame(as: offer.name) }
+            }.first
             if let vote { votes[vote] += 1 }
         }
         let most = votes.max() ?? 0

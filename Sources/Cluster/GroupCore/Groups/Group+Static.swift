@@ -25,7 +25,7 @@ extension Group {
         rename(oldID, to: newID)
         switch phase {
         case .stable(let stable)
-        where stable.agreement.protocolName == chosenProtocol()
+        where stable.agreement.protocolName.isSame(as: chosenProtocol())
             && Self.wantsTheSame(old, member, protocolType, stable.agreement.protocolName):
             let replacement = PendingAppend.Replacement(
                 group: self.id, generation: generation, request: id, newID: newID,

@@ -45,11 +45,11 @@ extension Group {
             return error
         }
         guard request.generation == generation else { return .illegalGeneration }
-        if let named = request.protocolType, named != protocolType {
+        if let named = request.protocolType, !named.isSame(as: protocolType) {
             return .inconsistentGroupProtocol
         }
         if let named = request.protocolName, let agreed = phase.agreement?.protocolName,
-            named != agreed
+            !named.isSame(as: agreed)
         {
             return .inconsistentGroupProtocol
         }

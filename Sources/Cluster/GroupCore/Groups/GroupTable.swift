@@ -4,31 +4,31 @@ internal import Bytes
 
 /// All groups, looked up by hash and iterated by id.
 struct GroupTable: Sendable {
-    /// The ids, ascending.
+    /// The ids, ascending by their bytes.
     private(set) var ids: [String] = []
     // Only for lookups: its order differs in each process.
-    private var groups: [String: Group] = [:]
+    private var groups: [HashedID: Group] = [:]
 
     var count: Int { ids.count }
 
-    subscript(id: String) -> Group? { groups[id] }
+    subscript(id: String) -> Group? { groups[HashedID(id)] }
 
-    func contains(_ id: String) -> Bool { groups.index(forKey: id) != nil }
+    func contains(_ id: String) -> Bool { groups.index(forKey: HashedID(id)) != nil }
 
     /// Changes a group in place; returns `nil` if it does not exist.
     @discardableResult
     mutating func change<Result>(_ id: String, _ body: (inout Group) -> Result) -> Result? {
-        guard let index = groups.index(forKey: id) else { return nil }
+        guard let index = groups.index(forKey: HashedID(id)) else { return nil }
         return body(&groups.values[index])
     }
 
     mutating func insert(_ group: Group) {
-        guard groups.updateValue(group, forKey: group.id) == nil else { return }
-        ids.insert(group.id, at: ids.partitionPoint { $0 < group.id })
+        guard groups.updateValue(group, forKey: HashedID(group.id)) == nil else { return }
+        ids.insert(group.id, at: ids.partitionPoint { $0.precedes(group.id) })
     }
 
     mutating func remove(_ id: String) {
-        guard groups.removeValue(forKey: id) != nil else { return }
-        ids.remove(at: ids.partitionPoint { $0 < id })
+        guard groups.removeValue(forKey: HashedID(id)) != nil else { return }
+        ids.remove(at: ids.partitionPoint { $0.precedes(id) })
     }
 }

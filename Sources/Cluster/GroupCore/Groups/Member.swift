@@ -74,12 +74,12 @@ struct Member: Sendable {
     }
 
     func supports(_ name: String) -> Bool {
-        protocols.contains { $0.name == name }
+        protocols.contains { $0.name.isSame(as: name) }
     }
 
     /// The member's metadata for a protocol; empty if it does not support that.
     func metadata(for name: String) -> [UInt8] {
-        protocols.first { $0.name == name }?.metadata ?? []
+        protocols.first { $0.name.isSame(as: name) }?.metadata ?? []
     }
 
     /// Updates the member from a new request to join.

@@ -5,7 +5,7 @@ internal import Bytes
 /// A map sorted by key, so that its order is the same in every process.
 ///
 /// A lookup is a binary search; an insertion or removal moves all later elements.
-struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
+struct SortedMap<Key: ExactKey, Value: Sendable>: Sendable {
     private(set) var keys: [Key] = []
     /// The values in the order of their keys; change them only in place.
     var values: [Value] = []
@@ -16,7 +16,7 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
     /// The index of a key; `nil` if it is not there.
     func index(of key: Key) -> Int? {
         let index = place(of: key)
-        return index < keys.count && keys[index] == key ? index : nil
+        return index < keys.count && keys[index].isSame(as: key) ? index : nil
     }
 
     func contains(_ key: Key) -> Bool { index(of: key) != nil }
@@ -27,7 +27,7 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
     @discardableResult
     mutating func set(_ key: Key, _ value: Value) -> Value? {
         let index = place(of: key)
-        if index < keys.count, keys[index] == key {
+        if index < keys.count, keys[index].isSame(as: key) {
             let old = values[index]
             values[index] = value
             return old
@@ -47,6 +47,6 @@ struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
 
     /// The index of the first key that is not before `key`.
     func place(of key: Key) -> Int {
-        keys.partitionPoint { $0 < key }
+        keys.partitionPoint { $0.precedes(key) }
     }
 }

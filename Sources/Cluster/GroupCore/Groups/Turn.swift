@@ -80,7 +80,7 @@ struct Turn: Sendable {
     ) -> [TopicPartition] {
         var found: [TopicPartition] = []
         var seen: Set<TopicPartition> = []
-        for append in appends where append.group == group {
+        for append in appends where append.group?.isSame(as: group) == true {
             for case .offset(_, let partition, let committed?) in append.records
             where holds(committed) && seen.insert(partition).inserted {
                 found.append(partition)

@@ -23,9 +23,9 @@ extension RequestHandlers {
         response.errorMessage = nil
         let endpoints = endpoints(advertised: context.advertised)
         guard context.apiVersion < 4 else {
-            var seen: Set<String> = []
-            response.coordinators = request.coordinatorKeys.filter { seen.insert($0).inserted }.map
-            {
+            var seen: Set<[UInt8]> = []
+            let keys = request.coordinatorKeys.filter { seen.insert(Array($0.utf8)).inserted }
+            response.coordinators = keys.map {
                 coordinator(of: $0, request.keyType, among: endpoints, context)
             }
             return response

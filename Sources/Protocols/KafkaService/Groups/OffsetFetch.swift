@@ -18,9 +18,9 @@ extension RequestHandlers {
     ) async -> OffsetFetchResponse {
         var response = OffsetFetchResponse()
         guard context.apiVersion < 8 else {
-            var seen: Set<String> = []
+            var seen: Set<[UInt8]> = []
             for group in request.groups {
-                guard seen.insert(group.groupId).inserted else {
+                guard seen.insert(Array(group.groupId.utf8)).inserted else {
                     // Refuse repeated groups: they would inflate the response.
                     var refused = OffsetFetchResponse.OffsetFetchResponseGroup()
                     refused.groupId = group.groupId

@@ -45,7 +45,7 @@ extension GroupServiceProvider {
                 found += answer.groups
                 isPart = isPart || !answer.nextPageToken.isEmpty
             }
-            found.sort { $0.name < $1.name }
+            found.sort { Self.isListed($0.name, before: $1.name) }
             var response = Cordwood_V1_ListGroupsResponse()
             response.groups = Array(found.prefix(Self.pageSize(of: request.message)))
             if isPart || found.count > response.groups.count, let last = response.groups.last {

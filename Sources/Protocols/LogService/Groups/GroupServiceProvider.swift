@@ -63,6 +63,14 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
             of: request.message.group, for: .delete, request, context, delete)
     }
 
+    /// The order of groups in a listing.
+    ///
+    /// It is the order of `String`, which all releases page by. Bytes break the tie between two
+    /// spellings of one name, so that a page that ends with the first does not skip the second.
+    static func isListed(_ name: String, before other: String) -> Bool {
+        name == other ? name.isBefore(other) : name < other
+    }
+
     // MARK: Answers about groups of this server
 
     func list(
@@ -78,8 +86,8 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         }
         let found = try await scope.listGroups()
             .filter { request.states.isEmpty || request.states.contains($0.state) }
-            .filter { request.pageToken.isEmpty || $0.id > request.pageToken }
-            .sorted { $0.id < $1.id }
+            .filter { request.pageToken.isEmpty || Self.isListed(request.pageToken, before: $0.id) }
+            .sorted { Self.isListed($0.id, before: $1.id) }
         let pageSize = Self.pageSize(of: request)
         var response = Cordwood_V1_ListGroupsResponse()
         response.groups = found.prefix(pageSize).map {

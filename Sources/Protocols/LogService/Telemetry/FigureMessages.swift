@@ -44,19 +44,22 @@ extension Cordwood_V1_ServerFigures {
             ("consume", broker.requests.kind("Fetch", .kafka).durations),
         ].map { Cordwood_V1_Durations($0, $1.counts) }
         topics = broker.topicFigures.map(Cordwood_V1_TopicFigures.init)
+        // Keyed by bytes, because `String` equality would merge two spellings of a group's id.
+        var places: [[[UInt8]]: Int] = [:]
         for lag in await broker.groupLags() {
-            // They are sorted by group and topic.
-            if groups.last?.group != lag.group || groups.last?.topic != lag.topic {
+            let key = [Array(lag.group.utf8), Array(lag.topic.utf8)]
+            let place = places[key] ?? groups.count
+            if place == groups.count {
+                places[key] = place
                 groups.append(
                     .with {
                         $0.group = lag.group
                         $0.topic = lag.topic
                     })
             }
-            groups[groups.count - 1].partitions += 1
-            groups[groups.count - 1].lagRecords += lag.lagRecords
-            groups[groups.count - 1].lagMs = max(
-                groups[groups.count - 1].lagMs, lag.lagMilliseconds)
+            groups[place].partitions += 1
+            groups[place].lagRecords += lag.lagRecords
+            groups[place].lagMs = max(groups[place].lagMs, lag.lagMilliseconds)
         }
     }
 }
