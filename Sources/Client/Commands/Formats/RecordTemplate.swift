@@ -34,7 +34,8 @@ struct RecordTemplate: Equatable, Sendable {
     /// `%s` means the value too, as in kcat.
     init(_ text: String) throws(Fault) {
         var literal = ""
-        var rest = text[...]
+        // Scalars: as a `Character`, a field's letter would merge with a combining mark after it.
+        var rest = text.unicodeScalars.map(Character.init)[...]
         while let character = rest.popFirst() {
             guard character == "%" else {
                 literal.append(character)

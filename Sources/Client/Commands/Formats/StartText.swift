@@ -52,7 +52,7 @@ enum StartText: Sendable, Equatable {
 
     private static func refusal(_ text: String) -> Fault {
         Fault(
-            .invalidUsage, "'\(text)' is no place in a log",
+            .invalidUsage, "invalid position '\(text)'",
             hint: "start, end, -10 (the last ten), 1234 (an offset), @2026-01-31T10:00Z or @-15m")
     }
 }

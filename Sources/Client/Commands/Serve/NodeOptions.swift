@@ -79,11 +79,10 @@ struct SettingFlag: Sendable, Equatable {
 
     /// Parses text such as `disk.low=2GiB`.
     init(_ text: String) throws {
-        guard let equals = text.firstIndex(of: "="), equals > text.startIndex else {
+        guard let pair = NameAndValue(text) else {
             throw ValidationError("a setting is written key=value, such as disk.low=2GiB")
         }
-        key = String(text[..<equals])
-        value = String(text[text.index(after: equals)...])
+        (key, value) = (pair.name, pair.value)
     }
 }
 

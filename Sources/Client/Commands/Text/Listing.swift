@@ -64,7 +64,7 @@ struct Listing: Sendable, Equatable {
                     : cell.rightPadded(to: widths[position])
                 text += "  "
             }
-            while text.hasSuffix(" ") { text.removeLast() }
+            while text.unicodeScalars.last == " " { text.unicodeScalars.removeLast() }
             return text + "\n"
         }.joined()
     }

@@ -27,7 +27,7 @@ public enum GossipKeys {
             separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         for (number, line) in lines.enumerated() {
             let text = String(decoding: line.filter { $0 > 0x20 }, as: UTF8.self)
-            if text.isEmpty || text.hasPrefix("#") { continue }
+            if text.isEmpty || text.utf8.first == UInt8(ascii: "#") { continue }
             guard keys.count < countMax else {
                 throw file.refusal("has more than \(countMax) keys")
             }
