@@ -37,11 +37,14 @@ public struct TraceContext: Hashable, Sendable {
     public let span: UInt64
     /// Whether the trace is recorded.
     public let isSampled: Bool
+    /// The entries of tracing vendors, which child spans inherit; `nil` for none.
+    public var state: TraceState?
 
-    init(trace: TraceID, span: UInt64, isSampled: Bool) {
+    init(trace: TraceID, span: UInt64, isSampled: Bool, state: TraceState? = nil) {
         self.trace = trace
         self.span = span
         self.isSampled = isSampled
+        self.state = state
     }
 
     /// A new span, in a trace of its own.
@@ -53,11 +56,14 @@ public struct TraceContext: Hashable, Sendable {
 
     /// A new span in the same trace.
     public func child() -> TraceContext {
-        TraceContext(trace: trace, span: .random(in: 1...(.max)), isSampled: isSampled)
+        TraceContext(
+            trace: trace, span: .random(in: 1...(.max)), isSampled: isSampled, state: state)
     }
 
     /// The same place, in a trace that is not recorded.
-    public var unsampled: TraceContext { TraceContext(trace: trace, span: span, isSampled: false) }
+    public var unsampled: TraceContext {
+        TraceContext(trace: trace, span: span, isSampled: false, state: state)
+    }
 
     /// Parses the value of a `traceparent` header; `nil` if it is invalid.
     ///

@@ -18,12 +18,14 @@ extension CordwoodClient {
     ///     time.
     ///   - partition: The partition; chosen by the key's hash, or round-robin, when `nil`.
     ///   - traceParent: The trace that the call belongs to, as the value of W3C's header `traceparent`.
+    ///   - traceState: The value of W3C's header `tracestate`; sent only with `traceParent`.
     /// - Returns: The record's partition and offset.
     /// - Throws: ``CordwoodError/Code/topicNotFound``, ``CordwoodError/Code/partitionNotFound``,
     ///   ``CordwoodError/Code/batchTooLarge``, ``CordwoodError/Code/diskFull`` and others.
     @discardableResult
     public func produce(
-        _ topic: String, _ record: Record, partition: Int? = nil, traceParent: String? = nil
+        _ topic: String, _ record: Record, partition: Int? = nil, traceParent: String? = nil,
+        traceState: String? = nil
     ) async throws(CordwoodError) -> RecordMetadata {
         let target = try await choosePartition(topic, key: record.key, explicit: partition)
         let number = try partitionNumber(target)
@@ -33,7 +35,13 @@ extension CordwoodClient {
             timestamp: record.timestamp == .none ? .now() : record.timestamp)
         let request = Cordwood_V1_ProduceRequest(
             builder.finish(nextCapacity: 0), topic: topic, partition: Int(number))
-        let metadata: Metadata = traceParent.map { ["traceparent": .string($0)] } ?? [:]
+        let metadata: Metadata =
+            switch (traceParent, traceState) {
+            case (let parent?, let state?):
+                ["traceparent": .string(parent), "tracestate": .string(state)]
+            case (let parent?, nil): ["traceparent": .string(parent)]
+            case (nil, _): [:]
+            }
         do {
             let answer = try await servers.call(for: (topic, target)) { server, options in
                 try await server.log.produce(request, metadata: metadata, options: options)

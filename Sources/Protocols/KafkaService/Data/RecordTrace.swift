@@ -20,10 +20,12 @@ extension TraceContext {
             // The partition refuses the batch.
             return nil
         }
-        guard let first, first.headerCount > 0,
-            let value = Record(first, in: records, header: header).headers
-                .first(where: { $0.name == TraceContext.header })?.value
+        guard let first, first.headerCount > 0 else { return nil }
+        let headers = Record(first, in: records, header: header).headers
+        func value(of name: String) -> [UInt8]? { headers.first { $0.name == name }?.value }
+        guard let parent = value(of: TraceContext.header), var context = TraceContext(parent)
         else { return nil }
-        self.init(value)
+        context.state = value(of: TraceState.header).flatMap { TraceState($0) }
+        self = context
     }
 }

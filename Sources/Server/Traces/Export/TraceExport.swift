@@ -57,6 +57,7 @@ extension ProtobufWriter {
     fileprivate mutating func add(_ span: SpanRecord) {
         add(1, span.context.trace.bytes)
         add(2, span.context.span.bytes)
+        if let state = span.context.state { add(3, state.text) }
         if let parent = span.parent { add(4, parent.bytes) }
         add(5, span.name)
         add(6, span.kind.rawValue)
@@ -74,6 +75,7 @@ extension ProtobufWriter {
             add(13) {
                 $0.add(1, link.trace.bytes)
                 $0.add(2, link.span.bytes)
+                if let state = link.state { $0.add(3, state.text) }
                 $0.add(6, fixed: UInt32(link.isSampled ? 1 : 0))
             }
         }

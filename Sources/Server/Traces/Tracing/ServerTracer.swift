@@ -44,8 +44,10 @@ public struct ServerTracer: Tracer {
         _ carrier: Carrier, into context: inout InstrumentationContext, using extractor: Extract
     ) where Extract.Carrier == Carrier {
         guard let header = extractor.extract(key: TraceContext.header, from: carrier),
-            let parent = TraceContext(header)
+            var parent = TraceContext(header)
         else { return }
+        parent.state = extractor.extract(key: TraceState.header, from: carrier)
+            .flatMap { TraceState($0.utf8) }
         let isTaken = recorder.context(after: parent, from: .client, at: .now) != nil
         context.trace = isTaken ? parent : parent.unsampled
     }
@@ -55,6 +57,9 @@ public struct ServerTracer: Tracer {
     ) where Inject.Carrier == Carrier {
         guard let trace = context.trace else { return }
         injector.inject(trace.text, forKey: TraceContext.header, into: &carrier)
+        if let state = trace.state {
+            injector.inject(state.text, forKey: TraceState.header, into: &carrier)
+        }
     }
 }
 

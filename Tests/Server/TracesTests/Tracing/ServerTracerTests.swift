@@ -21,7 +21,8 @@ import Tracing
         let tracer = ServerTracer(recorder)
         let parent = TraceContext.root(isSampled: true)
         var context = InstrumentationContext.topLevel
-        tracer.extract(["traceparent": parent.text], into: &context, using: Header())
+        tracer.extract(
+            ["traceparent": parent.text, "tracestate": "a=1"], into: &context, using: Header())
         #expect(throws: Lost.self) {
             try tracer.withSpan("outer", context: context, ofKind: .server) { span in
                 span.attributes["answer"] = 42
@@ -29,6 +30,7 @@ import Tracing
                     var headers: [String: String] = [:]
                     tracer.inject(inner.context, into: &headers, using: Header())
                     #expect(headers["traceparent"] == inner.context.trace?.text)
+                    #expect(headers["tracestate"] == "a=1")
                     throw Lost()
                 }
             }
