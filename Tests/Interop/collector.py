@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import http.server
+import ssl
 import threading
 import time
 
@@ -13,16 +14,28 @@ from opentelemetry.proto.collector.trace.v1 import trace_service_pb2_grpc as ser
 
 
 class Collector(service_grpc.TraceServiceServicer):
-    """Keeps the spans, and what was wrong with them. `delay` and `status` make it a bad one."""
+    """Keeps the spans, and what was wrong with them. `delay` and `status` make it a bad one.
 
-    def __init__(self, delay=0, status=200):
+    With `tls`, the files of a certificate and its key, both ports require TLS.
+    gRPC listens at `host`."""
+
+    def __init__(self, delay=0, status=200, tls=None, host="127.0.0.1"):
         self.delay, self.status = delay, status
+        self.scheme, self.host = "https" if tls else "http", host
         self.spans, self.resources, self.faults, self.headers = [], [], [], []
         self.grpc = grpc.server(concurrent.futures.ThreadPoolExecutor(4))
         service_grpc.add_TraceServiceServicer_to_server(self, self.grpc)
-        self.grpc_port = self.grpc.add_insecure_port("127.0.0.1:0")
         self.http = http.server.ThreadingHTTPServer(("127.0.0.1", 0), self.handler())
         self.http_port = self.http.server_port
+        if tls:
+            certificate, key = tls
+            self.grpc_port = self.grpc.add_secure_port(f"{host}:0", grpc.ssl_server_credentials(
+                [(key.read_bytes(), certificate.read_bytes())]))
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificate, key)
+            self.http.socket = context.wrap_socket(self.http.socket, server_side=True)
+        else:
+            self.grpc_port = self.grpc.add_insecure_port(f"{host}:0")
 
     def __enter__(self):
         self.grpc.start()
@@ -35,7 +48,9 @@ class Collector(service_grpc.TraceServiceServicer):
         self.http.server_close()
 
     def endpoint(self, protocol):
-        return f"http://127.0.0.1:{self.grpc_port if protocol == 'grpc' else self.http_port}"
+        if protocol == "grpc":
+            return f"{self.scheme}://{self.host}:{self.grpc_port}"
+        return f"{self.scheme}://127.0.0.1:{self.http_port}"
 
     def named(self, name):
         return [span for span in self.spans if span.name == name]

@@ -2,6 +2,7 @@
 
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
+internal import NIOCore
 internal import Traces
 
 /// A collector that takes spans over OTLP with gRPC.
@@ -27,7 +28,7 @@ struct GRPCCollector: ConnectedCollector {
             } : .plaintext
         client = GRPCClient(
             transport: try HTTP2ClientTransport.Posix(
-                target: .dns(host: endpoint.host, port: endpoint.port), transportSecurity: security)
+                target: Self.target(endpoint), transportSecurity: security)
         )
         var metadata = Metadata()
         for header in headers.values {
@@ -35,6 +36,20 @@ struct GRPCCollector: ConnectedCollector {
         }
         self.metadata = metadata
         timeout = settings.variables.timeout
+    }
+
+    /// The target for the transport.
+    ///
+    /// The host of a DNS target becomes the TLS server name, which must not be an IP address. Without
+    /// a server name, the certificate is verified against the address.
+    private static func target(_ endpoint: TelemetrySettings.Endpoint) -> any ResolvableTarget {
+        let (host, port) = (endpoint.host, endpoint.port)
+        // A host that is not an IP address is a name.
+        switch try? NIOCore.SocketAddress(ipAddress: host, port: port) {
+        case .v4?: return .ipv4(address: host, port: port)
+        case .v6?: return .ipv6(address: host, port: port)
+        default: return .dns(host: host, port: port)
+        }
     }
 
     /// Keeps the connection until ``close()``.
