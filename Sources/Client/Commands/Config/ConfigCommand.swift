@@ -33,9 +33,12 @@ struct ConfigCheckCommand: Verb {
 
     func perform(in session: Session) async throws {
         let path = file.path(in: session)
-        let faults = SettingsLoader(
-            flags: options.flags, environment: session.environment, file: path
-        ).check()
+        let loader = SettingsLoader(
+            flags: options.flags, environment: session.environment, file: path)
+        let faults = loader.check()
+        for warning in loader.warnings() {
+            session.console.say("warning: \(Listing.printable(warning))")
+        }
         switch output.format {
         case .table:
             for fault in faults {

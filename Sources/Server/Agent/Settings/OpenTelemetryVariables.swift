@@ -2,8 +2,9 @@
 
 /// The variables that OpenTelemetry defines for every program, as far as a server follows them.
 ///
-/// Some have the meaning of a setting; the setting's own variable comes before them. Invalid values of the
-/// others are ignored, as OpenTelemetry asks.
+/// Some have the meaning of a setting; the setting's own variable comes before them. A platform may set
+/// them for all its programs, so none of them stops a server: as OpenTelemetry specifies, an invalid or
+/// unknown value causes a warning and counts as unset.
 public struct OpenTelemetryVariables: Sendable, Equatable {
     /// The value of a setting, and the variable that it comes from.
     struct Value: Sendable, Equatable {
@@ -11,13 +12,12 @@ public struct OpenTelemetryVariables: Sendable, Equatable {
         var text: String
     }
 
-    /// A name and its value.
-    struct Pair: Sendable, Equatable {
-        var name: String
-        var value: String
-    }
+    static let protocolKey = "telemetry.otlp.protocol"
+    static let authoritiesKey = "telemetry.otlp.ca"
+    /// The longest time for one request to the collector, in milliseconds.
+    private static let timeoutMax = 600_000
 
-    /// The values of settings, by key.
+    /// The values of settings, by key; all of them are valid.
     private(set) var settings: [String: Value] = [:]
     /// The attributes of the process.
     private(set) var resource: [Pair] = []
@@ -27,104 +27,203 @@ public struct OpenTelemetryVariables: Sendable, Equatable {
     private(set) var timeout = Duration.seconds(10)
     /// Whether nothing is exported, whatever the settings say.
     private(set) var isDisabled = false
+    /// A message for each value that is not used.
+    ///
+    /// Endpoints and headers may be secret, and are not quoted.
+    private(set) var warnings: [String] = []
 
     /// No variables.
     init() {}
 
     /// The variables of an environment.
-    init(_ environment: [String: String]) {
-        /// The first variable with a value.
-        func find(_ names: String...) -> Value? {
-            for name in names {
-                if let text = environment[name], !text.isEmpty {
-                    return Value(variable: name, text: text)
-                }
-            }
-            return nil
-        }
-        settings["telemetry.otlp.protocol"] = find(
-            "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL")
-        settings["telemetry.otlp.ca"] = find(
-            "OTEL_EXPORTER_OTLP_TRACES_CERTIFICATE", "OTEL_EXPORTER_OTLP_CERTIFICATE")
-        settings["telemetry.otlp.endpoint"] =
-            find("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").map(Self.withPath)
-            ?? find("OTEL_EXPORTER_OTLP_ENDPOINT").map { endpoint in
-                var endpoint = endpoint
-                endpoint.text += endpoint.text.hasSuffix("/") ? "v1/traces" : "/v1/traces"
-                return endpoint
-            }
-        settings["telemetry.ratio"] = find("OTEL_TRACES_SAMPLER").map {
-            Self.ratio(of: $0, find("OTEL_TRACES_SAMPLER_ARG"))
-        }
-        resource = Self.pairs(environment["OTEL_RESOURCE_ATTRIBUTES"])
-        if let name = find("OTEL_SERVICE_NAME")?.text {
-            resource.removeAll { $0.name == "service.name" }
-            resource.append(Pair(name: "service.name", value: name))
-        }
-        headers = Self.pairs(
-            find("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "OTEL_EXPORTER_OTLP_HEADERS")?.text)
-        let milliseconds = find("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "OTEL_EXPORTER_OTLP_TIMEOUT")
-        if let count = milliseconds.flatMap({ Int($0.text) }), (1...600_000).contains(count) {
-            timeout = .milliseconds(count)
-        }
-        isDisabled =
-            environment["OTEL_SDK_DISABLED"]?.lowercased() == "true"
-            || environment["OTEL_TRACES_EXPORTER"] == "none"
-    }
-
-    /// The endpoint of the traces alone, which is used as it is.
-    private static func withPath(_ endpoint: Value) -> Value {
-        var endpoint = endpoint
-        let address = endpoint.text.split(separator: "://", maxSplits: 1).last ?? ""
-        if !address.contains("/") { endpoint.text += "/" }
-        return endpoint
-    }
-
-    /// The share of traces that a sampler takes; the name of an unknown one, which is then refused.
-    private static func ratio(of sampler: Value, _ argument: Value?) -> Value {
-        switch sampler.text {
-        case "always_on", "parentbased_always_on": Value(variable: sampler.variable, text: "1")
-        case "always_off", "parentbased_always_off": Value(variable: sampler.variable, text: "0")
-        case "traceidratio", "parentbased_traceidratio":
-            argument ?? Value(variable: sampler.variable, text: "1")
-        default: sampler
-        }
-    }
-
-    /// Parses `name=value,name=value`, where values are percent-encoded.
-    static func pairs(_ text: String?) -> [Pair] {
-        (text ?? "").split(separator: ",").compactMap { (part: Substring) -> Pair? in
-            guard let equals = part.firstIndex(of: "=") else { return nil }
-            let name = String(part[..<equals]).trimmed
-            let value = String(part[part.index(after: equals)...]).trimmed
-            return name.isEmpty ? nil : Pair(name: name, value: decoded(value))
-        }
-    }
-
-    private static func decoded(_ text: String) -> String {
-        var bytes: [UInt8] = []
-        var rest = Array(text.utf8)[...]
-        while let byte = rest.popFirst() {
-            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
-            if byte == UInt8(ascii: "%"), digits.utf8.count == 2,
-                let value = UInt8(digits, radix: 16)
-            {
-                bytes.append(value)
-                rest = rest.dropFirst(2)
-            } else {
-                bytes.append(byte)
-            }
-        }
-        return String(decoding: bytes, as: UTF8.self)
+    ///
+    /// - Parameters:
+    ///   - selected: The protocol in effect, whichever source selects it.
+    ///   - home: The directory that `~` stands for at the beginning of a path.
+    init(
+        _ environment: [String: String], protocol selected: TelemetrySettings.OTLPProtocol = .http,
+        home: String? = nil
+    ) {
+        let reader = Reader(environment: environment)
+        isDisabled = flag(reader.values("OTEL_SDK_DISABLED"))
+        guard !isDisabled else { return }
+        readSampler(reader)
+        readExporters(reader)
+        guard !isDisabled else { return }
+        readProtocol(reader)
+        readEndpoint(reader, for: selected)
+        readCertificate(reader, home: home)
+        readTimeout(reader)
+        readHeaders(reader)
+        readResource(reader)
     }
 }
 
-extension String {
-    /// The text without spaces at its ends.
-    var trimmed: String {
-        guard let first = firstIndex(where: { !$0.isWhitespace }),
-            let last = lastIndex(where: { !$0.isWhitespace })
-        else { return "" }
-        return String(self[first...last])
+// MARK: - Variables
+
+extension OpenTelemetryVariables {
+    private mutating func readSampler(_ reader: Reader) {
+        for var sampler in reader.values("OTEL_TRACES_SAMPLER") {
+            switch sampler.text.lowercased() {
+            case "always_on", "parentbased_always_on": sampler.text = "1"
+            case "always_off", "parentbased_always_off": sampler.text = "0"
+            case "traceidratio", "parentbased_traceidratio":
+                sampler.text = "1"
+                for argument in reader.values("OTEL_TRACES_SAMPLER_ARG") {
+                    if let ratio = Double(argument.text), (0...1).contains(ratio) {
+                        sampler = argument
+                    } else {
+                        ignore(argument, expected: "a number from 0 to 1")
+                    }
+                }
+            default:
+                return ignore(
+                    sampler,
+                    expected: "always_on, always_off or traceidratio, with or without parentbased_")
+            }
+            settings["telemetry.ratio"] = sampler
+        }
+    }
+
+    private mutating func readExporters(_ reader: Reader) {
+        for list in reader.values("OTEL_TRACES_EXPORTER") {
+            let names = Pair.items(of: list.text)
+            for name in names where !["otlp", "none"].contains(name.lowercased()) {
+                ignore(Value(variable: list.variable, text: name), expected: "otlp or none")
+            }
+            isDisabled = names.contains { $0.lowercased() == "none" }
+        }
+    }
+
+    private mutating func readProtocol(_ reader: Reader) {
+        for var value in reader.exporterValues("PROTOCOL") {
+            var selected = TelemetrySettings.OTLPProtocol(rawValue: value.text.lowercased())
+            if value.text.lowercased() == "http/json" {
+                // The endpoint then is an HTTP receiver, and these accept both encodings.
+                warnings.append(
+                    "\(value.variable): http/json is not supported; using http/protobuf")
+                selected = .http
+            }
+            guard let selected else {
+                ignore(value, expected: "grpc or http/protobuf")
+                continue
+            }
+            value.text = selected.rawValue
+            settings[Self.protocolKey] = value
+            return
+        }
+    }
+
+    private mutating func readEndpoint(
+        _ reader: Reader, for selected: TelemetrySettings.OTLPProtocol
+    ) {
+        let isInsecure = flag(reader.exporterValues("INSECURE"))
+        for var value in reader.exporterValues("ENDPOINT") {
+            var parsed = TelemetrySettings.Endpoint(value.text)
+            if parsed == nil, selected == .grpc {
+                parsed = TelemetrySettings.Endpoint(target: value.text, isSecure: !isInsecure)
+            }
+            guard var endpoint = parsed else {
+                let forms = selected == .grpc ? "host:port or " : ""
+                warnings.append(
+                    "\(value.variable): invalid endpoint is ignored; expected \(forms)an http:// or "
+                        + "https:// URL without user or query")
+                continue
+            }
+            if selected == .http {
+                // The endpoint of traces is used as it is; the common one is a base URL.
+                let isBase = value.variable == "OTEL_EXPORTER_OTLP_ENDPOINT"
+                if endpoint.path.isEmpty || isBase && !endpoint.path.hasSuffix("/") {
+                    endpoint.path += "/"
+                }
+                if isBase { endpoint.path += "v1/traces" }
+            }
+            value.text = endpoint.text
+            settings["telemetry.otlp.endpoint"] = value
+            return
+        }
+    }
+
+    private mutating func readCertificate(_ reader: Reader, home: String?) {
+        guard var value = reader.exporterValues("CERTIFICATE").first else { return }
+        // The loader would refuse a `~` that it cannot expand.
+        if value.text == "~" || value.text.hasPrefix("~/") {
+            let home = home ?? ""
+            value.text = home.isEmpty ? "./\(value.text)" : "\(home)\(value.text.dropFirst())"
+        }
+        settings[Self.authoritiesKey] = value
+    }
+
+    private mutating func readTimeout(_ reader: Reader) {
+        for value in reader.exporterValues("TIMEOUT") {
+            guard let count = Int(value.text), count >= 0 else {
+                ignore(value, expected: "a number of milliseconds")
+                continue
+            }
+            // 0 stands for no limit.
+            timeout = .milliseconds(count == 0 ? Self.timeoutMax : min(count, Self.timeoutMax))
+            return
+        }
+    }
+
+    private mutating func readHeaders(_ reader: Reader) {
+        guard let value = reader.exporterValues("HEADERS").first else { return }
+        headers = pairs(in: value) { $0.isValidHeader }
+    }
+
+    private mutating func readResource(_ reader: Reader) {
+        for value in reader.values("OTEL_RESOURCE_ATTRIBUTES") {
+            resource = pairs(in: value) { _ in true }
+        }
+        for value in reader.values("OTEL_SERVICE_NAME") {
+            resource.removeAll { $0.name == "service.name" }
+            resource.append(Pair(name: "service.name", value: value.text))
+        }
+    }
+}
+
+// MARK: - Types of values
+
+extension OpenTelemetryVariables {
+    /// Finds the variables that are set; an empty value counts as unset.
+    private struct Reader {
+        var environment: [String: String]
+
+        /// The values of variables, in the order of their names here.
+        func values(_ names: String...) -> [Value] {
+            names.map { Value(variable: $0, text: String(trimming: (environment[$0] ?? "").utf8)) }
+                .filter { !$0.text.isEmpty }
+        }
+
+        /// The values of an option of the exporter: that for traces, then that for all signals.
+        func exporterValues(_ option: String) -> [Value] {
+            values("OTEL_EXPORTER_OTLP_TRACES_\(option)", "OTEL_EXPORTER_OTLP_\(option)")
+        }
+    }
+
+    /// Whether the first value is `true`; any other value is false.
+    private mutating func flag(_ values: [Value]) -> Bool {
+        guard let value = values.first else { return false }
+        let text = value.text.lowercased()
+        if text != "true", text != "false" { ignore(value, expected: "true or false") }
+        return text == "true"
+    }
+
+    /// The valid entries of `name=value,name=value`, where values are percent-encoded.
+    private mutating func pairs(in list: Value, where isValid: (Pair) -> Bool) -> [Pair] {
+        var pairs: [Pair] = []
+        for (number, item) in Pair.items(of: list.text).enumerated() {
+            if let pair = Pair(item.utf8, separator: "=")?.percentDecoded, isValid(pair) {
+                pairs.append(pair)
+            } else {
+                warnings.append("\(list.variable): invalid entry \(number + 1) is ignored")
+            }
+        }
+        return pairs
+    }
+
+    private mutating func ignore(_ value: Value, expected: String) {
+        warnings.append(
+            "\(value.variable): unsupported value '\(value.text)' is ignored; expected \(expected)")
     }
 }

@@ -19,7 +19,7 @@ public struct SettingsLoader: Sendable {
     /// The environment; other variables than `CORDWOOD_*` are left alone.
     public var environment: [String: String]
     /// The variables of OpenTelemetry.
-    private let openTelemetry: OpenTelemetryVariables
+    private let openTelemetryEnvironment: [String: String]
     /// The path of the YAML file, if there is one.
     public var file: String?
     /// The directory that `~` stands for at the beginning of a path.
@@ -34,7 +34,7 @@ public struct SettingsLoader: Sendable {
     ) {
         self.flags = flags
         self.environment = environment.filter { $0.key.hasPrefix("CORDWOOD_") }
-        openTelemetry = OpenTelemetryVariables(environment)
+        openTelemetryEnvironment = environment.filter { $0.key.hasPrefix("OTEL_") }
         home = environment["HOME"]
         self.file = file
         self.defaults = defaults
@@ -57,6 +57,13 @@ public struct SettingsLoader: Sendable {
         read().faults
     }
 
+    /// Returns a message for each variable of OpenTelemetry whose value is invalid or not supported.
+    ///
+    /// Such values are no faults: the server starts without them.
+    public func warnings() -> [String] {
+        read().loaded.settings.telemetry.variables.warnings
+    }
+
     /// Returns the settings, which are valid only if there are no faults.
     func read() -> (loaded: LoadedSettings, faults: [Fault]) {
         var faults: [Fault] = []
@@ -71,7 +78,8 @@ public struct SettingsLoader: Sendable {
         }
         faults += unknownKeys(in: settingsFile)
 
-        let layers = layers(over: settingsFile)
+        let openTelemetry = openTelemetryVariables(over: settingsFile)
+        let layers = layers(over: settingsFile, openTelemetry)
         var settings = defaults
         settings.telemetry.variables = openTelemetry
         var entries: [LoadedSettings.Entry] = []
@@ -111,8 +119,25 @@ extension SettingsLoader {
         var source: (SettingDefinition) -> SettingSource
     }
 
+    /// Reads the variables of OpenTelemetry for the protocol that all sources together select.
+    ///
+    /// The valid forms of an endpoint depend on the protocol.
+    private func openTelemetryVariables(over file: SettingsFile?) -> OpenTelemetryVariables {
+        let layers = layers(over: file, OpenTelemetryVariables(openTelemetryEnvironment))
+        // `read` reports a protocol that is invalid.
+        let found = SettingsTable.definitions.first { $0.key == OpenTelemetryVariables.protocolKey }
+            .flatMap { try? value(of: $0, in: layers) }
+        let selected = found.flatMap {
+            TelemetrySettings.OTLPProtocol(rawValue: $0.text.lowercased())
+        }
+        return OpenTelemetryVariables(
+            openTelemetryEnvironment, protocol: selected ?? defaults.telemetry.protocol, home: home)
+    }
+
     /// The sources of values, the strongest first.
-    private func layers(over file: SettingsFile?) -> [Layer] {
+    private func layers(
+        over file: SettingsFile?, _ openTelemetry: OpenTelemetryVariables
+    ) -> [Layer] {
         let flagValues = Dictionary(
             uniqueKeysWithValues: flags.map { key, text in
                 (Self.configKey(key), ConfigValue(.string(text), isSecret: false))
@@ -133,7 +158,7 @@ extension SettingsLoader {
                             (Self.configKey(key), ConfigValue(.string(value.text), isSecret: false))
                         })
                 ).snapshot(),
-                source: { [openTelemetry] definition in
+                source: { definition in
                     .environment(
                         variable: openTelemetry.settings[definition.key]?.variable
                             ?? definition.variable)

@@ -33,19 +33,30 @@ public struct TelemetrySettings: Sendable, Equatable {
             case "https": isSecure = true
             default: return nil
             }
-            let rest = text[colon.upperBound...]
-            guard !rest.contains(where: { $0.isWhitespace || "@?#\\".contains($0) }) else {
-                return nil
-            }
+            let rest = text[colon.upperBound...].unicodeScalars
+            let refused = "@?#\\".unicodeScalars
+            guard !rest.contains(where: { $0.properties.isWhitespace || refused.contains($0) })
+            else { return nil }
             let slash = rest.firstIndex(of: "/") ?? rest.endIndex
             let address = String(rest[..<slash])
             let standard = isSecure ? 443 : 80
-            guard let parsed = HostPort(address) ?? HostPort("\(address):\(standard)") else {
-                return nil
-            }
+            guard let parsed = HostPort(address) ?? HostPort("\(address):\(standard)"),
+                !parsed.host.contains("[")
+            else { return nil }
             host = parsed.host
             port = Int(parsed.port)
             path = String(rest[slash...])
+        }
+
+        /// Parses a gRPC target without a URL scheme: `host`, `host:port` or `dns:///host:port`.
+        init?(target: String, isSecure: Bool) {
+            let address = target.hasPrefix("dns:///") ? target.dropFirst(7) : target[...]
+            // gRPC's default port is that of HTTPS, also for plaintext.
+            guard let parsed = Endpoint("https://\(address)"), parsed.path.isEmpty else {
+                return nil
+            }
+            self = parsed
+            self.isSecure = isSecure
         }
 
         /// The URL.

@@ -8,31 +8,24 @@ struct CollectorHeaders: Sendable {
 
     /// Reads the headers from the file of the settings, or from the environment; blocks.
     init(_ settings: TelemetrySettings) throws(Fault) {
-        values = settings.variables.headers.filter(Self.isValid)
+        values = settings.variables.headers
         guard !settings.headersFile.isEmpty else { return }
         let file = SecretFile(
             path: settings.headersFile, key: "telemetry.otlp.headers.file",
             hint: "Write one header a line, such as `authorization: Bearer TOKEN`.")
         values = []
-        let lines = try file.readText().split(
-            omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        let lines = try file.readText().split(omittingEmptySubsequences: false) {
+            $0 == "\n" || $0 == "\r\n" || $0 == "\r"
+        }
         for (number, line) in lines.enumerated() {
-            let text = String(line).trimmed
-            if text.isEmpty || text.hasPrefix("#") { continue }
-            let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-                .map { String($0).trimmed }
-            let header = OpenTelemetryVariables.Pair(name: parts[0], value: parts.last ?? "")
-            guard parts.count == 2, Self.isValid(header) else {
+            let text = String(trimming: line.utf8)
+            if text.isEmpty || text.utf8.first == UInt8(ascii: "#") { continue }
+            guard let header = OpenTelemetryVariables.Pair(text.utf8, separator: ":"),
+                header.isValidHeader
+            else {
                 throw file.refusal("line \(number + 1) is no header")
             }
             values.append(header)
         }
-    }
-
-    /// Whether HTTP can carry a header.
-    private static func isValid(_ header: OpenTelemetryVariables.Pair) -> Bool {
-        !header.name.isEmpty
-            && header.name.utf8.allSatisfy { (0x21...0x7e).contains($0) && $0 != UInt8(ascii: ":") }
-            && header.value.utf8.allSatisfy { (0x20...0x7e).contains($0) }
     }
 }

@@ -22,16 +22,19 @@ struct NodeTraces: Sendable {
         _ settings: Settings, headers: CollectorHeaders, key: [UInt8], logger: Logger
     ) throws(Fault) {
         let telemetry = settings.telemetry
-        let endpoint = telemetry.variables.isDisabled ? nil : telemetry.endpoint
+        for warning in telemetry.variables.warnings {
+            // The variable is part of the message, because repeats of one message are suppressed.
+            logger.warning("\(warning)")
+        }
+        let destination = try Self.destination(telemetry, headers, logger)
         let recorder = SpanRecorder(
-            ratio: telemetry.ratio, isExported: endpoint != nil,
+            ratio: telemetry.ratio, isExported: destination != nil,
             userID: Self.userID(telemetry.userID, key))
         self.recorder = recorder
-        guard let endpoint else {
+        guard let (endpoint, collector) = destination else {
             exporting = nil
             return
         }
-        let collector = try Self.collector(telemetry, at: endpoint, headers)
         let exporter = SpanExporter(
             recorder, as: TraceExport(resource: Self.resource(settings), version: Release.number),
             to: collector
@@ -66,16 +69,26 @@ struct NodeTraces: Sendable {
         limit.cancel()
     }
 
-    private static func collector(
-        _ settings: TelemetrySettings, at endpoint: TelemetrySettings.Endpoint,
-        _ headers: CollectorHeaders
-    ) throws(Fault) -> any ConnectedCollector {
+    /// The collector and its endpoint; `nil` if spans are not exported.
+    private static func destination(
+        _ settings: TelemetrySettings, _ headers: CollectorHeaders, _ logger: Logger
+    ) throws(Fault) -> (TelemetrySettings.Endpoint, any ConnectedCollector)? {
+        guard !settings.variables.isDisabled, let endpoint = settings.endpoint else { return nil }
         switch settings.protocol {
-        case .http: return HTTPCollector(settings, at: endpoint, headers)
+        case .http: return (endpoint, HTTPCollector(settings, at: endpoint, headers))
         case .grpc:
             do {
-                return try GRPCCollector(settings, at: endpoint, headers)
+                return (endpoint, try GRPCCollector(settings, at: endpoint, headers))
             } catch {
+                if let source = settings.variables.settings[OpenTelemetryVariables.authoritiesKey],
+                    source.text == settings.authorities
+                {
+                    // The system's CAs are no substitute: they accept more than the operator chose.
+                    logger.warning(
+                        "\(source.variable): the certificate cannot be loaded; spans are not exported",
+                        metadata: ["path": "\(source.text)", "error": "\(error)"])
+                    return nil
+                }
                 throw Fault(
                     .invalidValue, "spans cannot be sent to \(endpoint.text): \(error)",
                     hint: "Check telemetry.otlp.endpoint and telemetry.otlp.ca.")
@@ -91,7 +104,7 @@ struct NodeTraces: Sendable {
             .init(name: "service.instance.id", value: settings.nodeID),
         ]
         for pair in settings.telemetry.variables.resource {
-            pairs.removeAll { $0.name == pair.name }
+            pairs.removeAll { $0.name.utf8.elementsEqual(pair.name.utf8) }
             pairs.append(pair)
         }
         return pairs.map { ($0.name, .text($0.value)) }
