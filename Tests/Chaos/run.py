@@ -141,8 +141,9 @@ class Run:
 def parse():
     parser = argparse.ArgumentParser(prog="scripts/chaos", description=__doc__.splitlines()[0])
     parser.add_argument("--minutes", type=float, default=1, help="how long it runs before the faults end (1)")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(2**32),
-                        help="repeats the faults of a run")
+    parser.add_argument("--seed", type=int,
+                        default=os.environ.get("SEED", random.SystemRandom().randrange(2**32)),
+                        help="repeats the faults of a run (SEED, or a random one)")
     parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")

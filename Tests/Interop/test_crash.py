@@ -13,7 +13,7 @@ from clients import Client, book, logs, place, records
 from server import eventually
 
 CRASHES = int(os.environ.get("CRASHES", "50"))
-SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(2**32)))
+SEED = int(os.environ.get("SEED", "1"))
 TOPIC = "crash"
 BOOK = "default"
 

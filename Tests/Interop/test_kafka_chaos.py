@@ -17,7 +17,7 @@ from kafka_groups import consumed, nobody_shared, settle, start_member
 from server import eventually
 
 SECONDS = float(os.environ.get("CHAOS_SECONDS", "12"))
-SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(2**32)))
+SEED = int(os.environ.get("SEED", "1"))
 PARTITIONS = 6
 MEMBERS_MAX = 4
 ASSIGNORS = {"confluent": "range", "kafka-python": "roundrobin", "aiokafka": "range"}

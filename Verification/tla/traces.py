@@ -280,7 +280,8 @@ def check_traces(arguments):
     if not os.path.exists(simulate):
         print(f"check-model: {simulate} is missing: swift build --product simulate, or SIMULATE=path")
         return True
-    first = int(arguments[0]) if arguments else random.SystemRandom().randrange(1 << 31)
+    first = int(arguments[0] if arguments
+                else os.environ.get("SEED", random.SystemRandom().randrange(1 << 31)))
     count = int(os.environ.get("TRACES", "20"))
     print(f"check-model: runs of seeds {first} to {first + count - 1}", flush=True)
     traces = {seed: trace_of(simulate, seed) for seed in range(first, first + count)}

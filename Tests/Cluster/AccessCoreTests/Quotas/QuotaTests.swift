@@ -2,6 +2,7 @@
 
 import AccessCore
 import Faults
+import TestSupport
 import Testing
 
 @Suite("Quotas of clients")
@@ -18,7 +19,8 @@ struct QuotaTests {
         let quotas = Self.subjects[first...].enumerated().map { number, subject in
             ClientQuota(subject, .producedBytes, limit: UInt64(number + 1))
         }
-        let table = QuotaTable(quotas.shuffled())
+        var random = TestSeed.generator(UInt64(first))
+        let table = QuotaTable(quotas.shuffled(using: &random))
         let found = table.find(.producedBytes, user: "u", clientID: "c")
         #expect(found?.limit == 1)
         let subject = Self.subjects[first]
@@ -84,7 +86,7 @@ struct QuotaTests {
 
     @Test("a client that waits as told keeps to its quota in the long run")
     func longRun() {
-        var random = SystemRandomNumberGenerator()
+        var random = TestSeed.generator()
         let limit: UInt64 = 1_000_000
         for _ in 0..<50 {
             var allowance = Allowance()
@@ -92,7 +94,8 @@ struct QuotaTests {
             while now < 600_000 {
                 let amount = UInt64.random(in: 1...3_000_000, using: &random)
                 total += amount
-                now += allowance.take(amount, limit: limit, at: now) + .random(in: 0...5)
+                now += allowance.take(amount, limit: limit, at: now)
+                now += .random(in: 0...5, using: &random)
             }
             // Ten seconds come at once.
             #expect(total <= limit * UInt64(now / 1000 + 11), "\(total) bytes in \(now) ms")

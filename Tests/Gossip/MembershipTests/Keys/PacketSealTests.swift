@@ -4,6 +4,7 @@ import Bytes
 import Crypto
 import Foundation
 import SerfWire
+import TestSupport
 import Testing
 
 @testable import Membership
@@ -91,7 +92,7 @@ import Testing
     @Test("a capture with any bit turned, or cut off, is refused", arguments: captures)
     func damaged(capture: Capture) throws {
         let seal = PacketSeal(keys: capture.keys, label: capture.label)
-        var generator = SystemRandomNumberGenerator()
+        var generator = TestSeed.generator()
         let bytes = capture.bytes
         // The label of a stream is checked separately, and the version byte is not authenticated.
         let first = capture.transport == "tcp" ? capture.headerSize : 0

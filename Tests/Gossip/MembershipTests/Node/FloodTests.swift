@@ -62,9 +62,10 @@ import Testing
         try await withPair { first, second in
             try await RawPeer.with { peer in
                 let endpoint = try await first.boundEndpoint
+                var random = TestSeed.generator()
                 for _ in 0..<5000 {
-                    let count = Int.random(in: 0...200)
-                    let bytes = (0..<count).map { _ in UInt8.random(in: 0...255) }
+                    let count = Int.random(in: 0...200, using: &random)
+                    let bytes = (0..<count).map { _ in UInt8.random(in: 0...255, using: &random) }
                     try await peer.send(bytes, to: endpoint)
                 }
             }

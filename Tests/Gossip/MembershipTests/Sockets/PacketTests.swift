@@ -217,8 +217,9 @@ import Testing
                 try await eventually("the peer is a member") {
                     try await node.status(of: "peer") == .alive
                 }
+                var random = TestSeed.generator()
                 for number in 0..<60 {
-                    let noise = (0..<300).map { _ in UInt8.random(in: 0...255) }
+                    let noise = (0..<300).map { _ in UInt8.random(in: 0...255, using: &random) }
                     try await node.send(event: "event-\(number)", payload: noise)
                 }
                 try await peer.send(

@@ -2,6 +2,7 @@
 
 import Membership
 import SerfCore
+import Synchronization
 import TestSupport
 import Testing
 
@@ -107,8 +108,11 @@ extension AgentTests {
             let all = ["agent": "alive", "node": "alive", "third": "alive"]
             try await wait(until: [agent, node, third], list: all, within: .spread)
             let events = try await AgentEvents(of: agent)
+            let random = Mutex(TestSeed.generator())
             for one in [node, third] {
-                one.lose { packet in !packet.isStream && UInt8.random(in: 0..<10) < 3 }
+                one.lose { packet in
+                    !packet.isStream && random.withLock { UInt8.random(in: 0..<10, using: &$0) } < 3
+                }
             }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 // Each call waits until its broadcast was sent or replaced by the next one.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import Foundation
 import Membership
 import SerfCore
@@ -25,9 +26,9 @@ extension AgentTests {
         /// Excludes packets that still decode to an alive message, which would be a forgery that
         /// the protocol believes: members would gossip to a node that does not exist, or vote on a
         /// name whose address has changed.
-        func spoiled() -> [UInt8] {
+        func spoiled(_ random: inout SplitMix64) -> [UInt8] {
             while true {
-                let packet = damaged()
+                let packet = damaged(&random)
                 var unreadable = 0
                 let messages = (try? Packet.decode(packet, unreadable: &unreadable)) ?? []
                 let isForged = messages.contains { if case .alive = $0 { true } else { false } }
@@ -35,13 +36,13 @@ extension AgentTests {
             }
         }
 
-        private func damaged() -> [UInt8] {
-            var packet = packets.withLock { $0.randomElement() } ?? []
-            for _ in 0..<Int.random(in: 1...8) {
-                guard let index = packet.indices.randomElement() else { break }
-                switch UInt8.random(in: 0..<4) {
-                case 0: packet[index] ^= 1 << UInt8.random(in: 0..<8)
-                case 1: packet[index] = .random(in: 0 ... .max)
+        private func damaged(_ random: inout SplitMix64) -> [UInt8] {
+            var packet = packets.withLock { $0 }.randomElement(using: &random) ?? []
+            for _ in 0..<Int.random(in: 1...8, using: &random) {
+                guard let index = packet.indices.randomElement(using: &random) else { break }
+                switch UInt8.random(in: 0..<4, using: &random) {
+                case 0: packet[index] ^= 1 << UInt8.random(in: 0..<8, using: &random)
+                case 1: packet[index] = .random(in: 0 ... .max, using: &random)
                 case 2: packet.removeSubrange(index...)
                 default: packet.insert(contentsOf: packet.prefix(9), at: index)
                 }
@@ -50,8 +51,9 @@ extension AgentTests {
         }
     }
 
-    private static func noise() -> [UInt8] {
-        (0..<Int.random(in: 0...1500)).map { _ in .random(in: 0 ... .max) }
+    private static func noise(_ random: inout SplitMix64) -> [UInt8] {
+        let count = Int.random(in: 0...1500, using: &random)
+        return (0..<count).map { _ in .random(in: 0 ... .max, using: &random) }
     }
 
     /// Returns the resident memory of this process, in bytes.
@@ -85,20 +87,23 @@ extension AgentTests {
             let end = ContinuousClock.now + .seconds(10)
             let sent = Tally()
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for attacker in attackers {
+                for (number, attacker) in attackers.enumerated() {
                     group.addTask {
+                        var random = TestSeed.generator(UInt64(number + 1))
                         while ContinuousClock.now < end {
                             try await attacker.send(
-                                captured.spoiled(), to: node.endpoint)
-                            try await attacker.send(Self.noise(), to: node.endpoint)
+                                captured.spoiled(&random), to: node.endpoint)
+                            try await attacker.send(Self.noise(&random), to: node.endpoint)
                             sent.add("packets")
                         }
                     }
                 }
                 group.addTask {
+                    var random = TestSeed.generator()
                     while ContinuousClock.now < end {
                         let bytes =
-                            Bool.random() ? Self.noise() : [6] + captured.spoiled()
+                            Bool.random(using: &random)
+                            ? Self.noise(&random) : [6] + captured.spoiled(&random)
                         // The streams of this test may already fill the node's limit.
                         try? await RawPeer.stream(bytes, to: node.endpoint)
                         sent.add("streams")
@@ -171,10 +176,11 @@ extension AgentTests {
         var addresses: [String: String] = [:]
         var tags: [String: String] = [:]
         var rounds = 0
+        var random = TestSeed.generator()
 
         mutating func round() async throws {
             rounds += 1
-            for number in 0..<5 where Bool.random() || rounds == 1 {
+            for number in 0..<5 where Bool.random(using: &random) || rounds == 1 {
                 try await happen(to: "node-\(number)")
             }
             // At least one node must run to inform the others.
@@ -203,7 +209,7 @@ extension AgentTests {
 
         private mutating func happen(to name: String) async throws {
             guard let node = live[name] else { return try await start(name) }
-            switch UInt8.random(in: 0..<4) {
+            switch UInt8.random(in: 0..<4, using: &random) {
             case 0:
                 await node.kill()
                 live[name] = nil

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import SerfCore
 import SimulationCore
 import SwimCore
@@ -11,14 +10,13 @@ import Testing
 
 @Suite("Simulated gossip")
 struct GossipRunTests {
-    /// Runs random seeds, or those from `FIRST_SEED` on; each failure names its seed.
+    /// Runs the seeds from `SEED` on; each failure names its seed.
     ///
     /// In unoptimized builds a check costs ten times as much as a step, so most runs check rarely.
     private static func hunt(
         _ runs: UInt64, nodes: Int? = nil, looksOneIn: Int, into total: inout GossipReport
     ) throws {
-        let asked = ProcessInfo.processInfo.environment["FIRST_SEED"].flatMap { UInt64($0) }
-        let first = asked ?? UInt64.random(in: 0..<(1 << 40))
+        let first = TestSeed.first
         print("gossip: seeds from \(first) on, nodes \(nodes.map { "\($0)" } ?? "drawn")")
         var options = GossipOptions()
         options.nodeCount = nodes
@@ -28,8 +26,8 @@ struct GossipRunTests {
         }
     }
 
-    @Test("of fresh seeds holds, and its views become one")
-    func freshSeeds() throws {
+    @Test("of any seeds holds, and its views become one")
+    func anySeeds() throws {
         var total = GossipReport()
         // The optimized simulator runs many more, and lists what never happened in them.
         try Self.hunt(10, nodes: 3, looksOneIn: 20, into: &total)

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("A replica's log beside a list of entries")
 struct ReplicaModelTests {
-    /// `SEED=n` repeats one history; otherwise the seeds are random.
+    /// `SEEDS` is the number of histories, so `SEED=n SEEDS=1` repeats one.
     private static let seeds: [UInt64] = {
-        if let seed = ProcessInfo.processInfo.environment["SEED"].flatMap(UInt64.init) {
-            return [seed]
-        }
         let count = ProcessInfo.processInfo.environment["SEEDS"].flatMap(Int.init) ?? 30
-        let first = UInt64.random(in: 0..<1_000_000_000)
-        return (0..<UInt64(count)).map { first + $0 }
+        return (0..<UInt64(count)).map { TestSeed.first + $0 }
     }()
 
     @Test("is the same after any sequence of calls and crashes")

@@ -3,9 +3,9 @@
 import Bytes
 import CommitLog
 import Disk
-import Foundation
 import Records
 import SimulatedDisk
+import TestSupport
 import Testing
 
 /// A damaged replica's log reports its damage, truncates nothing, and is repaired from other
@@ -157,9 +157,7 @@ struct RewriteTests {
 
     @Test("are mended from any damage that can be placed", arguments: 0..<60 as Range<UInt64>)
     func anyDamage(number: UInt64) throws {
-        let start = UInt64.random(in: 0..<1 << 40)
-        let environment = ProcessInfo.processInfo.environment["SEED"].flatMap(UInt64.init)
-        let seed = environment ?? start + number
+        let seed = TestSeed.first + number
         var generator = SplitMix64(seed: seed)
         var (harness, entries) = try killed(
             segmentSizeMax: Bool.random(using: &generator) ? 1 << 20 : 1500,
