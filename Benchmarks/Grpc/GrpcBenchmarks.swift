@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import CordwoodTesting
 import Foundation
 import Measuring
 
@@ -52,6 +53,7 @@ struct GrpcBenchmarks {
             "ready after start", ready, "ms", .atMost(100), "the process started, its log made")
         try await Task.sleep(for: .seconds(2))
         report("memory of an idle server", log.residentMegabytes, "MiB", .atMost(40), "resident")
+        report("test server ready", try await testServerStart(rounds: rounds), "ms", .atMost(50))
         let loads: [(name: String, count: Int, run: @Sendable (Load, Int) async throws -> Double)] =
             [
                 ("unary single records, 64 callers", 20_000, { try await $0.unary($1) }),
@@ -85,6 +87,16 @@ struct GrpcBenchmarks {
             }
         }
         return !hasMissed
+    }
+
+    /// The median time in milliseconds until `withCordwood` calls its closure.
+    private static func testServerStart(rounds: Int) async throws -> Double {
+        var times: [Double] = []
+        for _ in 0...rounds {
+            let start = ContinuousClock.now
+            times.append(try await withCordwood { _ in (.now - start) / .milliseconds(1) })
+        }
+        return Measure.median(Array(times.dropFirst()))
     }
 
     /// Has the machine use as much page cache as the rounds will.

@@ -81,17 +81,4 @@ struct CordwoodServerTests {
             try await withCordwood(settings: ["no.such.key": "1"]) { _ in }
         }
     }
-
-    @Test("a server is ready in milliseconds")
-    func start() async throws {
-        try await withCordwood { _ in }
-        let clock = ContinuousClock()
-        // A start takes about 5 ms on an idle machine. On a busy one, some attempt is still fast
-        // enough, unless the start itself waits for something.
-        var ready = Duration.seconds(1)
-        while ready >= .milliseconds(500) {
-            let began = clock.now
-            ready = try await withCordwood { _ in clock.now - began }
-        }
-    }
 }
