@@ -151,9 +151,9 @@ extension ErrorCode {
             )
         case .notAuthenticated:
             (
-                "The server has to know who calls.",
-                "The client showed no certificate and no password, or its certificate has expired since.",
-                "Give the client a certificate or a password: see docs/guides/security.md."
+                "Authentication required.",
+                "The client presented no valid certificate or password, or its certificate has expired.",
+                "Give the client a certificate (--tls-cert) or a user (--auth-user): see docs/guides/security.md."
             )
         case .userNotFound:
             (
@@ -177,13 +177,22 @@ extension ErrorCode {
             (
                 "Stored records are damaged.",
                 "Bytes on the disk changed after they were written.",
-                "Run `cordwood debug verify`, restore from a copy, or `cordwood debug repair`."
+                """
+                Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
+                to accept the loss; a standalone server can be restored from a backup instead. \
+                Replicated partition: do not repair or restore; restart the server, and replace it \
+                if the damage remains (docs/durability.md#damage).
+                """
             )
         case .partitionReadOnly:
             (
                 "The partition takes no records because damage was found in it.",
                 "Acknowledged records are missing or damaged; sound ranges can be read.",
-                "Run `cordwood debug verify`, then `cordwood debug repair` to accept the loss."
+                """
+                Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
+                to accept the loss. Replicated partition: do not repair or restore; restart the \
+                server, and replace it if the damage remains (docs/durability.md#damage).
+                """
             )
         case .dataDirectoryLocked:
             (

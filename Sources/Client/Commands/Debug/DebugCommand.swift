@@ -30,7 +30,7 @@ struct DebugVerifyCommand: Verb {
             "cordwood debug verify ./.cordwood-dev -o json",
             """
             DIR is a data directory, or the folder of one log in it. Changes nothing. Stop the
-            server first. Ends with 6 if anything that was acknowledged is damaged.
+            server first. Exits with status 6 if acknowledged records are damaged.
             """))
 
     @Argument(help: "A data directory, or the folder of one log.", completion: .directory)
@@ -63,10 +63,12 @@ struct DebugVerifyCommand: Verb {
         let listing = Listing(
             reports.map { Self.fields($0, name: logs.names.name(of: $0.directory)) })
         try await session.output.write(listing.text(as: output.format))
-        try Self.judge(reports, session)
+        try Self.judge(reports, isInCluster: logs.isInCluster, session)
     }
 
-    private static func judge(_ reports: [LogVerifier.Report], _ session: Session) throws {
+    private static func judge(
+        _ reports: [LogVerifier.Report], isInCluster: Bool, _ session: Session
+    ) throws {
         for damage in reports.flatMap(\.damages) { session.console.say("damaged: \(damage)") }
         let damaged = reports.filter { !$0.isSound }
         guard damaged.isEmpty else {
@@ -75,7 +77,9 @@ struct DebugVerifyCommand: Verb {
                 .dataLoss,
                 "\(HumanText.noun(damaged.count, "log")) of \(reports.count) \(damaged.count == 1 ? "is" : "are") damaged, "
                     + "\(HumanText.noun(lost, "record")) cannot be read",
-                hint: "Restore from a copy, or accept the loss: cordwood debug repair DIR")
+                hint: isInCluster
+                    ? DebugRepairCommand.adviceForReplicas
+                    : "Restore from a backup, or accept the loss: cordwood debug repair DIR")
         }
         let records = reports.reduce(0) { $0 + $1.recordCount }
         session.console.say(
@@ -127,9 +131,19 @@ struct DebugRepairCommand: Verb {
             "cordwood debug repair /var/lib/cordwood",
             "cordwood debug repair /var/lib/cordwood --yes -o json",
             """
-            Damaged bytes stay where they are, in a gap that says which offsets they were; sound
+            Damaged bytes stay where they are, in a gap that says which offsets they were; sound \
             logs are left alone. Stop the server first, and keep a copy if you can.
+
+            In a cluster, repair only a log that has no intact replica on another server: the \
+            command discards records that the other replicas still have.
             """))
+
+    /// The alternative to a repair, for a server that belongs to a cluster.
+    static let adviceForReplicas = """
+        Start the server: it fetches damaged records from the other replicas. If the damage \
+        remains, replace the server with an empty one. Repair only a log that has no intact \
+        replica, and do not restore a backup (docs/durability.md#damage).
+        """
 
     @Argument(help: "A data directory, or the folder of one log.", completion: .directory)
     var directory: String
@@ -152,6 +166,11 @@ struct DebugRepairCommand: Verb {
             }
         }
         if damaged.isEmpty { session.console.say("nothing is damaged") }
+        if !damaged.isEmpty, logs.isInCluster {
+            session.console.say(
+                "warning: this server belongs to a cluster, and a repair discards records that "
+                    + "other replicas may still have. \(Self.adviceForReplicas)")
+        }
         if !damaged.isEmpty, !yes {
             try await Confirmation.ask(
                 "This gives up what is damaged in \(HumanText.noun(damaged.count, "log")).",

@@ -13,6 +13,8 @@ struct LogDirectories {
     let paths: [String]
     /// The names of the logs for the output.
     let names: LogNames
+    /// Whether the data directory belongs to a cluster, whose other servers may have replicas.
+    let isInCluster: Bool
     /// Keeps servers from starting meanwhile; `nil` if there is nothing to lock.
     private let lock: (any FileLock)?
     /// The durable extents that the node's journal states.
@@ -36,15 +38,18 @@ struct LogDirectories {
         let owners = isNode ? [path] : [path + "/../..", path + "/.."]
         var found: (any FileLock)?
         var metadata: String?
+        var isInCluster = false
         var vouched: [GroupID: DurableExtent] = [:]
         for owner in owners where try Self.list(owner, disk).contains("store.id") {
             found = try DataLock.take(owner, on: disk)
             metadata = owner + "/meta"
+            isInCluster = try Self.list(owner, disk).contains("cluster.id")
             for record in try Self.journal(of: owner, disk) {
                 vouched[record.group] = record.durable
             }
         }
         lock = found
+        self.isInCluster = isInCluster
         self.vouched = vouched
         self.names = LogNames(metadata: metadata, on: disk)
     }
