@@ -47,7 +47,7 @@ struct DebugGossipCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
-            "The observer's name. (default: observer- and chance)", valueName: "name"))
+            "The observer's name. (default: observer-RANDOM)", valueName: "name"))
     var name: String?
 
     @Option(

@@ -7,7 +7,7 @@ internal import Faults
 /// `cordwood group reset`.
 struct GroupResetCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "reset", abstract: "Let a group go on elsewhere.",
+        commandName: "reset", abstract: "Reset a consumer group's offsets.",
         usage: "cordwood group reset GROUP --to PLACE | --shift NUMBER [options]",
         discussion: examples(
             "cordwood group reset billing --topic orders --to @-1h --dry-run",

@@ -50,7 +50,7 @@ enum CommandReference {
             Data goes to the standard output, and everything else to the standard error. Colours
             and progress are for terminals, and `NO_COLOR` turns colours off.
 
-            ## How a command ends
+            ## Exit status
 
             | status | meaning |
             | --- | --- |
@@ -65,12 +65,15 @@ enum CommandReference {
             what to try. A reader that goes away, as in `cordwood consume logs | head`, is no
             failure, and neither is Ctrl-C with `consume --follow`.
 
-            ## What the environment says
+            ## Environment variables
 
             | variable | meaning |
             | --- | --- |
             | `CORDWOOD_SERVER` | the address of the server, for the commands that ask one |
             | `CORDWOOD_CLIENT_CA`, `CORDWOOD_CLIENT_CERT`, `CORDWOOD_CLIENT_KEY` | the files for TLS of the commands that ask a server |
+            | `CORDWOOD_CLIENT_USER` | the user that these commands authenticate as |
+            | `CORDWOOD_CLIENT_PASSWORD_FILE` | a file with the password of that user |
+            | `CORDWOOD_CLIENT_PASSWORD` | the password itself, if no file is named |
             | `CORDWOOD_CONFIG` | the configuration file of `serve` and `config` |
             | `CORDWOOD_…` | any [setting](settings.md) of a server, such as `CORDWOOD_DATA_DIR` |
             | `XDG_CONFIG_HOME` | the directory of `cordwood/client.yaml`; `~/.config` by default |
@@ -100,8 +103,21 @@ enum CommandReference {
             `key_base64` and `value_base64` where they are not.
 
             """
+        return page + commandSections()
+    }
+
+    /// The options that commands share, then the help of each command without them.
+    private static func commandSections() -> String {
+        let groups = [
+            SharedOptions("Connection options", ClientOptions.self, columns: columns),
+            SharedOptions("Server options", SettingOptions.self, columns: columns),
+        ]
+        var page = "\n## Shared options\n\nEvery command takes `-h`, `--help` and `--version`.\n"
+        for group in groups { page += group.markdown }
         for (path, command) in commands() {
-            let help = CordwoodCommand.helpMessage(for: command, columns: columns)
+            var help = CordwoodCommand.helpMessage(for: command, columns: columns)
+            for group in groups { help = group.abbreviated(in: help) }
+            help = SharedOptions.removingStandardOptions(from: help)
             page += "\n## `\(path)`\n\n```text\n\(help)\n```\n"
         }
         return page
@@ -119,9 +135,12 @@ enum CommandReference {
         | `tls.ca` | `--tls-ca` | `CORDWOOD_CLIENT_CA` |
         | `tls.cert` | `--tls-cert` | `CORDWOOD_CLIENT_CERT` |
         | `tls.key` | `--tls-key` | `CORDWOOD_CLIENT_KEY` |
+        | `auth.user` | `--auth-user` | `CORDWOOD_CLIENT_USER` |
+        | `auth.password_file` | `--auth-password-file` | `CORDWOOD_CLIENT_PASSWORD_FILE` |
 
         Options come before variables, and these before the file. A certificate and its key are
-        always taken from the same place. Paths are relative to the file.
+        always taken from the same place, as are a user and its password. Paths are relative to
+        the file.
         """
 
     /// All commands that the help shows, each after its parent.

@@ -9,7 +9,7 @@ internal import Faults
 struct MembersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "members",
-        abstract: "See who is in the cluster, and talk to all members.",
+        abstract: "List the members of gossip, and send them events and queries.",
         discussion: examples(
             "cordwood members list",
             "cordwood members join 10.0.0.7:8401",
@@ -74,12 +74,13 @@ struct MembersJoinCommand: Verb {
 /// `cordwood members leave`.
 struct MembersLeaveCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "leave", abstract: "Let the server leave the cluster.",
+        commandName: "leave", abstract: "Make the server leave gossip until it is restarted.",
         discussion: examples(
             "cordwood members leave", "cordwood members leave --server 10.0.0.7:8400 --yes",
             """
-            The others take it as left, not as failed. It goes on to serve records, and takes part \
-            again once it is restarted. A server that is stopped leaves by itself.
+            The other members list it as left, not as failed. It stays in its cluster, and continues \
+            to serve and replicate records. To take a server out of a cluster, use `cordwood cluster \
+            drain` and `cordwood cluster remove`. A server that is stopped leaves gossip by itself.
             """))
 
     @Flag(help: "Do not ask.")
@@ -91,11 +92,11 @@ struct MembersLeaveCommand: Verb {
         let address = try connection.address(in: session)
         if !yes {
             try await Confirmation.ask(
-                "This lets \(address) leave its cluster until it is restarted.", name: "leave",
+                "This makes \(address) leave gossip until it is restarted.", name: "leave",
                 repeated: "cordwood members leave --yes", session)
         }
         try await connection.withClient(in: session) { try await $0.leaveMembers() }
-        session.console.say("\(address) has left")
+        session.console.say("\(address) has left gossip")
     }
 }
 

@@ -126,8 +126,8 @@ enum KeyStep {
                 "cordwood members keys \(name) --file new.key",
                 "cordwood members keys \(name) --file new.key --timeout 1m",
                 """
-                Without --file the key is read from the standard input. Ends with 1 if a member did not \
-                do it; then do it again before the next step.
+                Without --file the key is read from the standard input. Exits with status 1 if a \
+                member failed; repeat the command before the next step.
                 """))
     }
 

@@ -138,8 +138,8 @@ struct MembersReachabilityCommand: Verb {
         discussion: examples(
             "cordwood members reachability", "cordwood members reachability --wait 10s -o json",
             """
-            Finds members that probes still reach and packets of others do not. Ends with 5 if one that \
-            is taken as alive did not acknowledge in time.
+            Finds members that probes still reach and packets of others do not. Exits with \
+            status 5 if a member that is considered alive did not acknowledge in time.
             """))
 
     @Option(

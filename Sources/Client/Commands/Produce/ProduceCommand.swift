@@ -66,7 +66,7 @@ struct ProduceCommand: Verb {
         help: "Whether to create a topic that does not exist. (default: on this machine only)")
     var create: Bool?
 
-    @Option(help: "How batches are packed.")
+    @Option(help: "Compression codec.")
     var compression = CompressionName.none
 
     @Flag(help: "Never write a record twice, at the price of giving up when the server is lost.")

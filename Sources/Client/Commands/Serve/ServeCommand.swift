@@ -12,10 +12,10 @@ struct ServeCommand: Verb {
             "cordwood serve --config /etc/cordwood/cordwood.yaml",
             "cordwood serve --data-dir ./data --listen 127.0.0.1:8400",
             """
-            Each setting comes from the first of these that has it: a flag, a CORDWOOD_* variable,
-            the file, the default. `cordwood config example` prints a file with all of them. SIGTERM
-            or Ctrl-C stops gracefully; a second one stops at once. SIGHUP reads the settings
-            again; the log says which were taken over and which need a restart.
+            Each setting comes from the first of these that has it: a flag, a CORDWOOD_* variable, \
+            the file, the default. `cordwood config example` prints a file with all of them. SIGTERM \
+            or Ctrl-C stops gracefully; a second one stops at once. SIGHUP reloads the settings; the \
+            log says which were applied and which need a restart.
             """))
 
     static var handlesSignals: Bool { true }
