@@ -12,9 +12,9 @@ struct ClusterStatusCommand: Verb {
             "cordwood cluster status",
             "cordwood cluster status --wait",
             """
-            Ends with 0 if the cluster is healthy, perhaps with warnings, and with 6 if it is not. With \
-            --wait it ends with 0 as soon as the next server can be restarted, and fails if no server \
-            answers for as long as --timeout says.
+            Exits with status 0 if the cluster is healthy, even with warnings, and with status 6 \
+            otherwise. With --wait it exits with status 0 as soon as the next server can be \
+            restarted, and fails if no server answers for as long as --timeout says.
             """))
 
     @Flag(
