@@ -21,8 +21,8 @@ def folder(tmp_path_factory):
     if not shutil.which("cfssl"):
         pytest.skip("needs cfssl: apt-get install golang-cfssl")
     folder = tmp_path_factory.mktemp("cfssl")
-    guide = (ROOT / "docs/guides/security.md").read_text()
-    section = re.search(r"^### With cfssl\n(.*?)^## ", guide, re.S | re.M).group(1)
+    guide = (ROOT / "docs/guides/certificates.md").read_text()
+    section = re.search(r"^## With cfssl\n(.*?)(?:^## |\Z)", guide, re.S | re.M).group(1)
     (folder / "test").mkdir()
     for name, text in re.findall(r"`([\w-]+\.json)`:\n\n```json\n(.*?)```", section, re.S):
         (folder / "test" / name).write_text(text)

@@ -7,7 +7,6 @@ of the page; each one first takes the steps that earlier ones have left.
 
 import json
 import os
-import re
 
 import pytest
 
@@ -24,8 +23,6 @@ SHORT_RETENTION = "--set retention.ms=2s --set segment.ms=1s"
 @pytest.fixture(scope="module")
 def reader(binary, tmp_path_factory):
     page = (ROOT / "docs/guides/security.md").read_text()
-    # test_cfssl.py runs this section, which replaces the first one.
-    page = re.sub(r"^### With cfssl\n.*?(?=^## )", "", page, flags=re.S | re.M)
     reader = Reader(page.replace("127.0.0.", NETWORK), binary, tmp_path_factory.mktemp("guide"))
     yield reader
     reader.close()
@@ -91,9 +88,9 @@ def test_other_clients_connect_with_a_certificate_and_not_without(reader):
 def test_a_renewed_certificate_is_served(reader):
     reader.follow("cert check")
     renewed = (reader.home / "certs/server.pem").read_text().strip()
-    for server in (1, 2, 3):
-        command = f"openssl s_client -connect {NETWORK}{server}:9092"
-        eventually(lambda: renewed in reader.attempt(command).stdout, what="the new certificate")
+    commands = [f"openssl s_client -connect {NETWORK}{server}:9092" for server in (1, 2, 3)]
+    eventually(lambda: all(renewed in reader.attempt(command).stdout for command in commands),
+               what="the new certificate")
 
 
 def test_a_refused_key_is_listed_and_locked_out_until_it_is_accepted(reader):
@@ -104,9 +101,20 @@ def test_a_refused_key_is_listed_and_locked_out_until_it_is_accepted(reader):
     eventually(lambda: reader.attempt("kcat -F kcat.conf -L").returncode == 0, what="access")
 
 
-def test_kcat_logs_in_with_a_password_and_no_certificate(reader):
+def test_a_password_replaces_the_certificate_and_no_port_is_left_open(reader):
     assert 'topic "orders"' in reader.follow("sasl.password")
+    assert "orders" in reader.follow("--auth-user")
+    identity = json.loads(reader.follow("whoami"))
+    assert (identity["principal"], identity["proof"]) == ("orders", "password")
+    host = f"{NETWORK}3"
+    anonymous = f"XDG_CONFIG_HOME=~/none cordwood topic list --server {host}:8400"
+    anonymous += " --tls-ca certs/ca.pem"
+    assert "orders" in reader.run(f"{anonymous} --auth-user orders --auth-password-file orders.txt")
+    assert "CW-1021" in reader.attempt(anonymous).stderr
     assert reader.attempt("kcat -F kcat.conf -L -m 2").returncode != 0
+    for path in ("api/v1/topics", "metrics"):
+        command = f"curl --fail --cacert certs/ca.pem https://{host}:8480/{path}"
+        assert "401" in reader.attempt(command).stderr
 
 
 def test_the_operator_sees_the_topics_once_the_rules_are_enforced(reader):
