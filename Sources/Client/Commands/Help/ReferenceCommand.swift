@@ -139,8 +139,8 @@ enum CommandReference {
         | `auth.password_file` | `--auth-password-file` | `CORDWOOD_CLIENT_PASSWORD_FILE` |
 
         Options come before variables, and these before the file. A certificate and its key are
-        always taken from the same place, as are a user and its password. Paths are relative to
-        the file.
+        always taken from the same place. The file's user is ignored if an option or a variable
+        names a certificate. Paths are relative to the file.
         """
 
     /// All commands that the help shows, each after its parent.
