@@ -8,11 +8,16 @@ public struct QuotaTable: Sendable {
     }
 
     private var limits: [Key: UInt64] = [:]
+    /// The connection limits by address, which has several spellings in IPv6.
+    private var connectionLimits: [UInt128: UInt64] = [:]
 
     /// A table of these quotas.
     public init(_ quotas: [ClientQuota] = []) {
         for quota in quotas {
             limits[Key(subject: quota.subject, kind: quota.kind)] = quota.limit
+            if let address = quota.subject.address.flatMap(AddressRange.address(of:)) {
+                connectionLimits[address] = min(quota.limit, connectionLimits[address] ?? .max)
+            }
         }
     }
 
@@ -51,7 +56,8 @@ public struct QuotaTable: Sendable {
     public func find(connectionsFrom address: String) -> Found? {
         guard !limits.isEmpty else { return nil }
         let own = QuotaSubject(address: address)
-        return find(.connections, own, for: own)
+        let limit = AddressRange.address(of: address).flatMap { connectionLimits[$0] }
+        return limit.map { Found(limit: $0, sharers: own) }
             ?? find(.connections, QuotaSubject(address: QuotaSubject.everybody), for: own)
     }
 

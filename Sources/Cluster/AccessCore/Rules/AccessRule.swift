@@ -63,6 +63,20 @@ public struct AccessRule: Sendable {
         self.host = host
     }
 
+    /// The rule in one line, such as `DENY bob WRITE on TOPIC orders-* from *`.
+    package var text: String {
+        "\(effect.kafkaName) \(principal) \(operation.kafkaName) on \(kind.kafkaName) "
+            + "\(pattern.name)\(pattern.isPrefix ? "*" : "") from \(host)"
+    }
+
+    /// The same rule for `alice`, if this one is written for `User:alice`.
+    package var withoutPrincipalType: AccessRule? {
+        guard let name = principal.removingBytes(prefix: Principal.typePrefix) else { return nil }
+        var rule = self
+        rule.principal = name
+        return rule
+    }
+
     /// The principal of rules for everybody.
     public static let everybody = "*"
     /// The most bytes of a principal's name: a certificate's whole subject can be long.

@@ -6,6 +6,8 @@
 /// passes; everything else is refused.
 ///
 /// Rules with `*` or a prefix do not reach topics whose names begin with `__cordwood`.
+///
+/// ``permittedOperations(on:_:from:)`` decides for requests, `acl check` and the audit alike.
 public final class AccessRules: Sendable {
     /// The use of the rules.
     public enum Mode: UInt8, Sendable, CaseIterable {
@@ -26,6 +28,8 @@ public final class AccessRules: Sendable {
     public let administrators: Administrators
     /// The file that the rules come from; `nil` for those that the cluster keeps.
     public let file: String?
+    /// The stored rules in the order in which they were compiled.
+    private let sources: [AccessRule]
     /// The compiled rules of each principal; the first are those for everybody.
     private let compiled: [PrincipalRules]
     /// The places of the other principals.
@@ -35,6 +39,9 @@ public final class AccessRules: Sendable {
     public static let off = AccessRules([], mode: .off, version: 0)
 
     /// Compiles rules; their order does not matter.
+    ///
+    /// A DENY rule that is stored for `User:alice` also applies to `alice`. An ALLOW rule does not, so
+    /// that stored rules never grant more than they did when they were written.
     public init(
         _ rules: [AccessRule], mode: Mode, version: UInt64, administrators: Administrators = .none,
         from file: String? = nil
@@ -43,8 +50,15 @@ public final class AccessRules: Sendable {
         self.mode = mode
         self.version = version
         self.administrators = administrators
-        let rules = rules.sorted()
-        self.rules = rules
+        let stored = rules.sorted()
+        self.rules = stored
+        var entries = stored.map { (rule: $0, source: $0) }
+        for source in stored where source.effect == .deny {
+            if let rule = source.withoutPrincipalType { entries.append((rule, source)) }
+        }
+        if entries.count > stored.count { entries.sort { $0.rule < $1.rule } }
+        sources = entries.map(\.source)
+        let rules = entries.map(\.rule)
         var compiled = [PrincipalRules()]
         var places: [ExactName: Int] = [:]
         var start = 0
@@ -82,13 +96,35 @@ public final class AccessRules: Sendable {
 
     /// All operations that the rules permit on a resource, whatever the mode.
     ///
+    /// As in Kafka, two rights follow from rules on other resources. CREATE and DELETE on the cluster
+    /// count for every topic; unlike in Kafka, a DENY rule on the topic overrides them. WRITE on any
+    /// topic gives IDEMPOTENT_WRITE on the cluster.
+    ///
     /// It costs as much as the question for one of them.
     public func permittedOperations(
         on resource: Resource, _ principal: Principal, from host: String
     ) -> OperationSet {
         guard !administrators.contains(principal) else { return .all }
-        let name = PatternTable.Name(resource.name, resource.isReserved ? .literal : .one)
-        return judge(name, of: resource.kind, places[ExactName(principal.name)], from: host)
+        let own = places[ExactName(principal.name)]
+        var verdict = judge(resource, own, from: host)
+        if resource.inheritsFromCluster {
+            let cluster = judge(.cluster, own, from: host).permitted
+            verdict.allowed.formUnion(cluster.intersection(.inheritedByTopics))
+        }
+        let idempotentWrite = OperationSet(.idempotentWrite)
+        guard resource.kind == .cluster, !verdict.permitted.contains(idempotentWrite),
+            permitsAny(.write, of: .topic, principal, from: host)
+        else { return verdict.permitted }
+        return verdict.permitted.union(idempotentWrite)
+    }
+
+    /// Whether a DENY rule on the resource itself refuses an operation, whatever the mode.
+    public func denies(
+        _ operation: Operation, on resource: Resource, _ principal: Principal, from host: String
+    ) -> Bool {
+        !administrators.contains(principal)
+            && judge(resource, places[ExactName(principal.name)], from: host).denied
+                .contains(OperationSet(operation))
     }
 
     /// Whether the rules permit an operation on at least one resource of a kind, whatever the mode:
@@ -107,7 +143,8 @@ public final class AccessRules: Sendable {
                 guard name.reach == .one else { return false }
                 name.reach = .literal
             }
-            return self.judge(name, of: kind, own, from: host).contains(OperationSet(operation))
+            return self.judge(name, of: kind, own, from: host).permitted
+                .contains(OperationSet(operation))
         }
         return [own, 0].contains { place in
             guard let place else { return false }
@@ -124,27 +161,45 @@ public final class AccessRules: Sendable {
         guard !administrators.contains(principal) else {
             return Decision(reason: .administrator)
         }
-        var allowing: AccessRule?
-        for place in [places[ExactName(principal.name)], 0] {
-            guard let place else { continue }
-            for rule in rules[compiled[place].range]
-            where rule.applies(to: operation, on: resource, from: host) {
-                if rule.effect == .deny { return Decision(reason: .rule(rule)) }
-                allowing = allowing ?? rule
+        let isPermitted = permits(operation, on: resource, principal, from: host)
+        let candidates = [places[ExactName(principal.name)], 0].compactMap { $0 }
+            .flatMap { sources[compiled[$0].range] }
+            .filter { $0.effect == (isPermitted ? .allow : .deny) }
+        var rule = candidates.first { $0.applies(to: operation, on: resource, from: host) }
+        if rule == nil, resource.inheritsFromCluster,
+            OperationSet.inheritedByTopics.contains(OperationSet(operation))
+        {
+            rule = candidates.first { $0.applies(to: operation, on: .cluster, from: host) }
+        }
+        if rule == nil, isPermitted, operation == .idempotentWrite {
+            rule = candidates.first {
+                $0.applies(to: .write, on: Resource(.topic, $0.pattern.name), from: host)
             }
         }
-        return Decision(reason: allowing.map { .rule($0) } ?? .noRule)
+        return Decision(reason: rule.map { .rule($0) } ?? .noRule)
+    }
+
+    private func judge(
+        _ resource: Resource, _ own: Int?, from host: String
+    ) -> PatternTable.Verdict {
+        let name = PatternTable.Name(resource.name, resource.isReserved ? .literal : .one)
+        return judge(name, of: resource.kind, own, from: host)
     }
 
     /// - Parameter own: The place of the principal's own rules.
     private func judge(
         _ name: PatternTable.Name, of kind: ResourceKind, _ own: Int?, from host: String
-    ) -> OperationSet {
+    ) -> PatternTable.Verdict {
         var verdict = PatternTable.Verdict()
         compiled[0].judge(name, of: kind, from: host, &verdict)
         if let own { compiled[own].judge(name, of: kind, from: host, &verdict) }
-        return verdict.permitted
+        return verdict
     }
+}
+
+extension Resource {
+    /// Whether CREATE and DELETE on the cluster count for the resource.
+    fileprivate var inheritsFromCluster: Bool { kind == .topic && !isReserved }
 }
 
 /// The compiled rules of one principal, or those for everybody.

@@ -3,7 +3,7 @@
 /// An IP address, or a network of them.
 ///
 /// An IPv4 address counts as its mapped form `::ffff:a.b.c.d`, which sockets for both versions show.
-struct AddressRange {
+package struct AddressRange {
     private var address: UInt128
     private var mask: UInt128
 
@@ -32,7 +32,7 @@ struct AddressRange {
     func contains(_ address: UInt128) -> Bool { address & mask == self.address }
 
     /// Parses the address of a caller, with or without the zone of its interface.
-    static func address(of host: String) -> UInt128? {
+    package static func address(of host: String) -> UInt128? {
         let text = host.utf8
         return parse(text[..<(text.firstIndex(of: UInt8(ascii: "%")) ?? text.endIndex)])
     }

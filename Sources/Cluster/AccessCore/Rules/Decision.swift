@@ -32,7 +32,9 @@ extension AccessRule {
     ///
     /// A caller without an address is in no network; rules that deny apply to it all the same.
     func applies(to operation: Operation, on resource: Resource, from host: String) -> Bool {
-        guard kind == resource.kind, OperationSet(of: self).contains(OperationSet(operation)),
+        guard kind == resource.kind,
+            OperationSet(of: self).contains(OperationSet(operation))
+                || operation == .all && effect == .deny,
             resource.isReserved
                 ? !pattern.isPrefix && pattern.name.isIdentical(to: resource.name)
                 : pattern.fits(resource.name)
@@ -46,5 +48,5 @@ extension AccessRule {
 
 extension Resource {
     /// Whether only rules with the full name reach the resource: the server's own topics.
-    var isReserved: Bool { kind == .topic && name.utf8.starts(with: "__cordwood".utf8) }
+    package var isReserved: Bool { kind == .topic && name.utf8.starts(with: "__cordwood".utf8) }
 }

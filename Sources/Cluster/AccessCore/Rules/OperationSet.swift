@@ -15,6 +15,29 @@ public struct OperationSet: OptionSet, Sendable, Hashable {
         $0.formUnion(OperationSet($1))
     }
 
+    /// The operations that an ALLOW rule on the cluster permits on every topic.
+    static let inheritedByTopics: OperationSet = [OperationSet(.create), OperationSet(.delete)]
+
+    /// The operations that requests ask for on resources of a kind.
+    package init(of kind: ResourceKind) {
+        let operations: [Operation] =
+            switch kind {
+            case .topic:
+                [
+                    .read, .write, .create, .delete, .alter, .describe, .describeConfigs,
+                    .alterConfigs,
+                ]
+            case .group: [.read, .delete, .describe]
+            case .cluster:
+                [
+                    .create, .alter, .describe, .clusterAction, .describeConfigs, .alterConfigs,
+                    .idempotentWrite,
+                ]
+            case .transactionalID: [.write, .describe]
+            }
+        self = operations.reduce(into: OperationSet()) { $0.formUnion(OperationSet($1)) }
+    }
+
     /// The operations that a rule allows or denies.
     ///
     /// To allow READ, WRITE, DELETE or ALTER is to allow DESCRIBE too, and ALTER_CONFIGS includes

@@ -131,7 +131,10 @@ extension PatternTable {
         var allowed: OperationSet = []
         var denied: OperationSet = []
 
-        var permitted: OperationSet { allowed.subtracting(denied) }
+        /// ALL is permitted only if no operation is denied.
+        var permitted: OperationSet {
+            denied.isEmpty ? allowed : allowed.subtracting([denied, OperationSet(Operation.all)])
+        }
     }
 
     /// The operations that the rules of one pattern allow and deny.

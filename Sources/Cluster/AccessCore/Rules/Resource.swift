@@ -35,6 +35,11 @@ public struct Resource: Hashable, Sendable {
         self.name = name
     }
 
+    /// Names are equal if all their bytes are.
+    public static func == (left: Resource, right: Resource) -> Bool {
+        left.kind == right.kind && left.name.isIdentical(to: right.name)
+    }
+
     /// The cluster itself.
     public static let cluster = Resource(.cluster, "kafka-cluster")
 }

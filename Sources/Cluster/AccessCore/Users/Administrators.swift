@@ -22,12 +22,16 @@ public struct Administrators: Sendable, Equatable {
     /// - Returns: `nil` if an entry does not begin with `certificate:`, `password:` or `token:`, or has
     ///   no name.
     public init?(text: String) {
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let entry = part.drop { $0 == " " }
+        for bytes in text.utf8.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+        {
+            let part = String(decoding: bytes, as: UTF8.self)
+            let entry = String(decoding: bytes.drop { $0 == UInt8(ascii: " ") }, as: UTF8.self)
             guard !entry.isEmpty else { continue }
-            if let proof = Self.proofs.first(where: { entry.hasPrefix("\($0):") }) {
-                let name = String(entry.dropFirst("\(proof):".count))
-                principals.append(Principal(name: name, proof: proof))
+            let named = Self.proofs.compactMap { proof in
+                entry.removingBytes(prefix: "\(proof):").map { Principal(name: $0, proof: proof) }
+            }
+            if let principal = named.first {
+                principals.append(principal)
             } else if let last = principals.indices.last {
                 principals[last].name += ",\(part)"
             } else {
@@ -42,6 +46,11 @@ public struct Administrators: Sendable, Equatable {
     /// The entries as text.
     public var text: String {
         principals.map { "\($0.proof):\($0.name)" }.joined(separator: ", ")
+    }
+
+    /// The proofs with which a name is that of an administrator.
+    package func proofs(of name: String) -> [Principal.Proof] {
+        principals.filter { $0.name.isIdentical(to: name) }.map(\.proof)
     }
 
     /// Whether a principal is an administrator.

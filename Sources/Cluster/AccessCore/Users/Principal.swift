@@ -24,6 +24,14 @@ public struct Principal: Hashable, Sendable {
         self.proof = proof
     }
 
+    /// Names are equal if all their bytes are.
+    public static func == (left: Principal, right: Principal) -> Bool {
+        left.proof == right.proof && left.name.isIdentical(to: right.name)
+    }
+
+    /// The principal type that Kafka writes before a name.
+    package static let typePrefix = "User:"
+
     /// A caller without certificate, password or token.
     public static let anonymous = Principal(name: "ANONYMOUS", proof: .nothing)
 

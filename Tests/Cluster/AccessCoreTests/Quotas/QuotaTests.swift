@@ -42,6 +42,16 @@ struct QuotaTests {
         #expect(QuotaTable().isEmpty)
     }
 
+    @Test("an address has its quota however it is spelled")
+    func spellings() {
+        let table = QuotaTable([
+            ClientQuota(QuotaSubject(address: "2001:DB8:0:0:0:0:0:1"), .connections, limit: 1),
+            ClientQuota(QuotaSubject(address: "10.0.0.1"), .connections, limit: 2),
+        ])
+        #expect(table.find(connectionsFrom: "2001:db8::1")?.limit == 1)
+        #expect(table.find(connectionsFrom: "::ffff:10.0.0.1")?.limit == 2)
+    }
+
     @Test("a quota that could never apply is refused")
     func checks() throws {
         let user = QuotaSubject(user: "u")

@@ -127,6 +127,42 @@ struct AccessRulesTests {
         #expect(!rules.allows(.read, on: Resource(.group, composed), user(composed), from: "::1"))
     }
 
+    @Test("on the cluster allow creating and deleting topics, unless a rule on the topic denies it")
+    func inherited() {
+        let operating = AccessRule(.allow, "ops", .all, on: .cluster, .cluster)
+        let keeping = AccessRule(.deny, "*", .delete, on: .topic, .literal("kept"))
+        let rules = enforced([operating, keeping])
+        let cases: [(Operation, String, Decision.Reason)] = [
+            (.delete, "orders", .rule(operating)), (.create, "kept", .rule(operating)),
+            (.delete, "kept", .rule(keeping)), (.describe, "orders", .noRule),
+            (.delete, "__cordwood_audit", .noRule),
+        ]
+        for (operation, name, reason) in cases {
+            let topic = Resource(.topic, name)
+            let decision = rules.decision(operation, on: topic, user("ops"), from: "::1")
+            #expect(decision.reason == reason)
+            #expect(
+                decision.isAllowed == rules.permits(operation, on: topic, user("ops"), from: "::1"))
+        }
+        #expect(!rules.permits(.delete, on: Resource(.group, "g"), user("ops"), from: "::1"))
+    }
+
+    @Test("permit ALL only if no operation is denied")
+    func allOperations() {
+        let denial = AccessRule(.deny, "bob", .read, on: .topic, .all)
+        let rules = enforced([AccessRule(.allow, "*", .all, on: .topic, .all), denial])
+        #expect(rules.decision(.all, on: orders, user("bob"), from: "::1").reason == .rule(denial))
+        #expect(rules.decision(.all, on: orders, user("eve"), from: "::1").isAllowed)
+    }
+
+    @Test("do not take a canonically equivalent name for that of an administrator")
+    func administratorBytes() throws {
+        let administrators = try #require(Administrators(text: "certificate:Kim,password:\u{301}a"))
+        #expect(administrators.contains(user("Kim")))
+        #expect(!administrators.contains(user("\u{212a}im")))
+        #expect(administrators.contains(Principal(name: "\u{301}a", proof: .password)))
+    }
+
     @Test("let an idempotent producer begin that may write to any topic")
     func anyTopic() {
         let cases: [([AccessRule], Bool)] = [
