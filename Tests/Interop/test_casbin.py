@@ -97,6 +97,26 @@ def test_random_policies_are_judged_like_casbin_does(server, cordwood, files):
                     for name, topic in zip(names, topics)}, (lines, user, action)
 
 
+def test_the_policy_is_csv_and_ignored_deny_lines_are_reported(server, cordwood, files):
+    def reload(model):
+        logged = server.log().count("new access rules decide")
+        files[0].write_text(model)
+        server.process.send_signal(signal.SIGHUP)
+        eventually(lambda: server.log().count("new access rules decide") > logged, 60)
+
+    users = ["bob", "eve", "Doe, Jane", "ann"]
+    policy = "".join(f'p, "{user}", *, produce, allow\n' for user in users)
+    policy += 'p, "bob", *, produce, deny\np, User:eve, "*", produce, deny\n'
+    policy += 'p,"Doe, Jane",*,"produce","deny"\n'
+    files[1].write_text(policy)
+    with_effects = MODEL.replace("p = sub, obj, act", "p = sub, obj, act, eft")
+    reload(with_effects)
+    assert "policy_effect ignores" in server.log()
+    reload(with_effects.replace("allow))", "allow)) && !some(where (p.eft == deny))"))
+    statuses = [cordwood(user, "produce", "default", data="one\n").returncode for user in users]
+    assert statuses == [4, 4, 4, 0]
+
+
 def test_a_broken_policy_leaves_the_old_one_in_force(server, cordwood, files):
     files[1].write_text(BOOK + "p, root, *, destroy\n")
     server.process.send_signal(signal.SIGHUP)

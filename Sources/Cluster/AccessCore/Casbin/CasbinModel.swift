@@ -20,8 +20,8 @@ struct CasbinModel {
     init(_ text: String) throws(Fault) {
         var sections: [String: [String]] = [:]
         var name = ""
-        for (_, line) in CasbinPolicy.lines(of: text) {
-            let words = String(line.filter { !$0.isWhitespace })
+        for line in CasbinLine.lines(of: text) {
+            let words = line.compacted
             if words.hasPrefix("["), words.hasSuffix("]") {
                 name = String(words.dropFirst().dropLast())
             } else {

@@ -23,18 +23,27 @@ public enum CasbinPolicy {
     public static func rules(
         model: String, policy: String, topic: String
     ) throws(Fault) -> [AccessRule] {
+        try read(model: model, policy: policy, topic: topic).rules
+    }
+
+    /// Returns the rules that a policy gives, and the numbers of the `deny` lines that the model's
+    /// `policy_effect` ignores.
+    package static func read(
+        model: String, policy: String, topic: String
+    ) throws(Fault) -> (rules: [AccessRule], ignoredLines: [Int]) {
         let model = try CasbinModel(model)
         var rules: [AccessRule] = []
-        for (number, line) in lines(of: policy) {
-            let fields = line.split(separator: ",", omittingEmptySubsequences: false)
-                .map { String($0.trimmed) }
+        var ignoredLines: [Int] = []
+        for line in CasbinLine.lines(of: policy) {
             do throws(Fault) {
-                rules += try self.rules(for: fields, model, topic: topic)
+                let found = try self.rules(for: line.fields(), model, topic: topic)
+                if found.isEmpty { ignoredLines.append(line.number) }
+                rules += found
             } catch {
-                throw Fault(.invalidValue, "line \(number) of the policy: \(error.message)")
+                throw Fault(.invalidValue, "line \(line.number) of the policy: \(error.message)")
             }
         }
-        return rules
+        return (rules, ignoredLines)
     }
 
     private static func rules(
@@ -45,7 +54,8 @@ public enum CasbinPolicy {
             throw Fault(.invalidValue, "expected p, NAME, TOPIC, ACTION\(last)")
         }
         let (name, object, action) = (fields[1], fields[2], fields[3])
-        guard name != AccessRule.everybody else {
+        guard (name.removingBytes(prefix: Principal.typePrefix) ?? name) != AccessRule.everybody
+        else {
             throw Fault(.invalidValue, "the name * would be everybody")
         }
         let effect: AccessRule.Effect
@@ -71,21 +81,5 @@ public enum CasbinPolicy {
         }
         for rule in rules { try rule.check() }
         return rules
-    }
-
-    /// The lines that are neither empty nor comments, with their numbers.
-    static func lines(of text: String) -> [(number: Int, line: Substring)] {
-        text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
-            .map { ($0.offset + 1, $0.element.trimmed) }
-            .filter { !$0.1.isEmpty && !$0.1.hasPrefix("#") }
-    }
-}
-
-extension Substring {
-    /// The text without spaces at both ends.
-    var trimmed: Substring {
-        let start = drop(while: \.isWhitespace)
-        guard let last = start.lastIndex(where: { !$0.isWhitespace }) else { return "" }
-        return start[...last]
     }
 }

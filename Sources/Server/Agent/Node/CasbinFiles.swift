@@ -80,14 +80,26 @@ final class CasbinFiles: Sendable {
         let content = [
             try SettingsFile.read(settings.model), try SettingsFile.read(settings.policy),
         ]
-        guard content != state.withLock({ $0.content }) else { return false }
+        let known = state.withLock { $0.content }
+        guard !content.elementsEqual(known, by: { $0.isIdentical(to: $1) }) else { return false }
         let rules: [AccessRule]
+        let ignoredLines: [Int]
         do throws(Fault) {
-            rules = try CasbinPolicy.rules(model: content[0], policy: content[1], topic: topic)
+            (rules, ignoredLines) = try CasbinPolicy.read(
+                model: content[0], policy: content[1], topic: topic)
         } catch {
             throw Fault(
                 error.code, "\(settings.model) and \(settings.policy): \(error.message)",
                 hint: error.hint)
+        }
+        if let first = ignoredLines.first {
+            logger.warning(
+                "the policy has deny lines that the model's policy_effect ignores",
+                metadata: [
+                    "policy": "\(settings.policy)", "first_line": "\(first)",
+                    "count": "\(ignoredLines.count)",
+                    "hint": "Append && !some(where (p.eft == deny)) to the policy_effect.",
+                ])
         }
         // The byte marks where the first file ends.
         let hash = SHA256.hash(data: Array(content.joined(separator: "\0").utf8))

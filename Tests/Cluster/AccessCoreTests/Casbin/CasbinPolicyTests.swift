@@ -41,6 +41,17 @@ struct CasbinPolicyTests {
         #expect(try Self.rules("").isEmpty)
     }
 
+    @Test(
+        "have the names of a CSV record",
+        arguments: [
+            #"p, "CN=a,O=b" , *, produce"#: "CN=a,O=b", #""p","a ""b""","*",produce"#: #"a "b""#,
+            "\u{feff}p,\u{301}a, *, produce": "\u{301}a", "p,\u{a0}a\t, *, produce": "a",
+            "# no rule\u{2028}p, eve, *, produce\np, a, *, produce": "a",
+        ])
+    func fields(policy: String, name: String) throws {
+        #expect(try Self.rules(policy).map(\.principal) == [name])
+    }
+
     @Test("deny if the model says so, and pass over lines with deny if it does not")
     func effects() throws {
         let policy = "p, root, *, produce, allow\np, root, orders, consume, deny"
@@ -64,6 +75,10 @@ struct CasbinPolicyTests {
             "g, root, admins, x": "expected p, NAME, TOPIC, ACTION",
             "p, *, orders, consume": "would be everybody",
             "p, root, orders, delete": "the action is produce or consume",
+            #"p, "root, *, produce"#: "no closing quote",
+            #"p, "ro"ot, *, produce"#: "expected a comma",
+            #"p, ro"ot, *, produce"#: "must be quoted",
+            "p, root, *, produce,": "expected p, NAME, TOPIC, ACTION",
             "p, root, , produce": "a resource's name",
         ])
     func refusals(line: String, reason: String) {
