@@ -127,6 +127,9 @@ public nonisolated struct Cordwood_V1_ListAccessRulesResponse: Sendable {
   /// "off", "watch" or "enforce".
   public var mode: String = String()
 
+  /// Problems of the listed rules, such as a DENY rule that never matches. At most 100.
+  public var warnings: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -151,6 +154,9 @@ public nonisolated struct Cordwood_V1_AddAccessRulesResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  /// Problems of the added rules, such as a name that differs from a user's only in case. At most 100.
+  public var warnings: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -241,6 +247,9 @@ public nonisolated struct Cordwood_V1_CheckAccessResponse: Sendable {
 
   /// "off", "watch" or "enforce". Only in "enforce" a request is refused.
   public var mode: String = String()
+
+  /// Reasons why a real request may get another answer, such as an entry in auth.admins.
+  public var warnings: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -765,7 +774,7 @@ nonisolated extension Cordwood_V1_ListAccessRulesRequest: SwiftProtobuf.Message,
 
 nonisolated extension Cordwood_V1_ListAccessRulesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListAccessRulesResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rules\0\u{1}mode\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rules\0\u{1}mode\0\u{1}warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -775,6 +784,7 @@ nonisolated extension Cordwood_V1_ListAccessRulesResponse: SwiftProtobuf.Message
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.rules) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.mode) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       default: break
       }
     }
@@ -787,12 +797,16 @@ nonisolated extension Cordwood_V1_ListAccessRulesResponse: SwiftProtobuf.Message
     if !self.mode.isEmpty {
       try visitor.visitSingularStringField(value: self.mode, fieldNumber: 2)
     }
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListAccessRulesResponse, rhs: Cordwood_V1_ListAccessRulesResponse) -> Bool {
     if lhs.rules != rhs.rules {return false}
     if lhs.mode != rhs.mode {return false}
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -830,18 +844,29 @@ nonisolated extension Cordwood_V1_AddAccessRulesRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_AddAccessRulesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".AddAccessRulesResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_AddAccessRulesResponse, rhs: Cordwood_V1_AddAccessRulesResponse) -> Bool {
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -963,7 +988,7 @@ nonisolated extension Cordwood_V1_CheckAccessRequest: SwiftProtobuf.Message, Swi
 
 nonisolated extension Cordwood_V1_CheckAccessResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".CheckAccessResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}allowed\0\u{1}rule\0\u{1}mode\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}allowed\0\u{1}rule\0\u{1}mode\0\u{1}warnings\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -974,6 +999,7 @@ nonisolated extension Cordwood_V1_CheckAccessResponse: SwiftProtobuf.Message, Sw
       case 1: try { try decoder.decodeSingularBoolField(value: &self.allowed) }()
       case 2: try { try decoder.decodeSingularMessageField(value: &self._rule) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.mode) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
       default: break
       }
     }
@@ -993,6 +1019,9 @@ nonisolated extension Cordwood_V1_CheckAccessResponse: SwiftProtobuf.Message, Sw
     if !self.mode.isEmpty {
       try visitor.visitSingularStringField(value: self.mode, fieldNumber: 3)
     }
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1000,6 +1029,7 @@ nonisolated extension Cordwood_V1_CheckAccessResponse: SwiftProtobuf.Message, Sw
     if lhs.allowed != rhs.allowed {return false}
     if lhs._rule != rhs._rule {return false}
     if lhs.mode != rhs.mode {return false}
+    if lhs.warnings != rhs.warnings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
