@@ -13,7 +13,7 @@ internal import Traces
 ///
 /// Clients repeat refused requests, which would flood it. The same refusal is one line in ten seconds,
 /// with the number of repeats, and all together are at most ``refusalsMax`` lines in that time. Each act
-/// of an administrator has a line.
+/// of an administrator has a line for each item of its ``AuditChange``.
 final class Audit: Sendable {
     /// A principal's attempt to do something.
     struct Attempt: Hashable {
@@ -28,12 +28,16 @@ final class Audit: Sendable {
         case refused
         /// Allowed, since the rules are only watched.
         case watched
+        /// Carried out, with a result that the request did not state.
+        case completed
     }
 
     /// The limit for lines about refusals in ten seconds.
     static let refusalsMax = 100
     /// The most bytes of a name: clients can send long ones.
     private static let nameSizeMax = 256
+    /// The most bytes of a change's description: enough for a rule with the longest names.
+    private static let changeSizeMax = 4096
 
     private let logger: Logger
     private let topic = AuditTopic()
@@ -54,20 +58,44 @@ final class Audit: Sendable {
         var attempt = attempt
         attempt.principal.name = Self.cut(attempt.principal.name)
         attempt.resource.name = Self.cut(attempt.resource.name)
-        let isAct = outcome != .refused && attempt.operation.isAdministrative
+        let isAct =
+            outcome != .refused && (attempt.operation.isAdministrative || scope.change != nil)
         guard let repeats = isAct ? 0 : refusals.repeats(of: attempt, at: now) else { return }
+        let items = scope.change?.items ?? []
+        // A refused request has one line, so that a client without rights cannot flood the audit.
+        let changes = isAct ? items : Array(items.prefix(1))
+        write(attempt, outcome, rule: decision().text, changes, repeats: repeats, by: scope)
+    }
+
+    /// Records the result of a change of the cluster.
+    func noteResult(_ result: AuditChange, by scope: RequestScope) {
+        guard !result.items.isEmpty else { return }
+        var attempt = Attempt(
+            principal: scope.caller.principal, operation: .alter, resource: .cluster)
+        attempt.principal.name = Self.cut(attempt.principal.name)
+        write(attempt, .completed, rule: nil, result.items, repeats: 0, by: scope)
+    }
+
+    /// Writes a line for each change of an attempt, or one line if there are none.
+    private func write(
+        _ attempt: Attempt, _ outcome: Outcome, rule: String?, _ changes: [String], repeats: Int,
+        by scope: RequestScope
+    ) {
         let (principal, resource) = (attempt.principal, attempt.resource)
         let operation = attempt.operation.kafkaName
-        let fields = [
+        var fields = [
             ("outcome", outcome.rawValue), ("principal", principal.name),
             ("proof", "\(principal.proof)"), ("from", scope.caller.host),
             ("request", scope.request), ("operation", operation),
             ("resource_type", resource.kind.kafkaName), ("resource", resource.name),
-            ("rule", decision().text),
         ]
-        write(
-            "\(principal.name) was \(outcome): \(operation) on \(resource.kind) \(resource.name)",
-            fields, repeats: repeats, by: scope)
+        if let rule { fields.append(("rule", rule)) }
+        let verb = outcome == .completed ? "completed" : "was \(outcome):"
+        let text = "\(principal.name) \(verb) \(operation) on \(resource.kind) \(resource.name)"
+        if changes.isEmpty { write(text, fields, repeats: repeats, by: scope) }
+        for change in changes.map({ Self.cut($0, to: Self.changeSizeMax) }) {
+            write("\(text): \(change)", fields + [("change", change)], repeats: repeats, by: scope)
+        }
     }
 
     /// Records that a connection was closed because its key is refused, or counts it as a repeat.
@@ -114,9 +142,9 @@ final class Audit: Sendable {
         topic.add(Array(line.text.utf8), at: broker)
     }
 
-    private static func cut(_ name: String) -> String {
-        guard name.utf8.count > nameSizeMax else { return name }
-        return String(decoding: name.utf8.prefix(nameSizeMax), as: UTF8.self)
+    private static func cut(_ text: String, to sizeMax: Int = nameSizeMax) -> String {
+        guard text.utf8.count > sizeMax else { return text }
+        return String(decoding: text.utf8.prefix(sizeMax), as: UTF8.self)
     }
 }
 
@@ -134,12 +162,9 @@ extension Decision {
     /// The reason in the audit.
     fileprivate var text: String {
         switch reason {
-        case .administrator: return "administrator"
-        case .noRule: return "none"
-        case .rule(let rule):
-            let pattern = rule.pattern.name + (rule.pattern.isPrefix ? "*" : "")
-            return "\(rule.effect.kafkaName) \(rule.principal) \(rule.operation.kafkaName) on "
-                + "\(rule.kind.kafkaName) \(pattern) from \(rule.host)"
+        case .administrator: "administrator"
+        case .noRule: "none"
+        case .rule(let rule): rule.text
         }
     }
 }

@@ -16,15 +16,28 @@ final class AuditTopic: Sendable {
     ]
 
     /// The most lines that wait; later ones are in the server's log alone.
-    private static let waitingMax = 10_000
-    /// The most lines in a batch, which then stays below 1 MiB.
-    private static let batchCountMax = 100
+    private static let waitingMax = 2 * AuditChange.itemsMax
+    /// The most bytes that wait.
+    private static let waitingSizeMax = 32 << 20
+    /// The most bytes of the lines in a batch, which then stays below 1 MiB.
+    private static let batchSizeMax = 256 << 10
     /// Attempts before the log says that the topic cannot be written.
     private static let patience = 10
 
     private struct State {
         var lines: [[UInt8]] = []
+        /// The bytes of all lines.
+        var size = 0
         var isWriting = false
+
+        /// The lines of the next batch.
+        var batch: ArraySlice<[UInt8]> {
+            var size = 0
+            return lines.prefix { line in
+                defer { size += line.count }
+                return size < AuditTopic.batchSizeMax
+            }
+        }
     }
 
     private let state = Mutex(State())
@@ -32,8 +45,11 @@ final class AuditTopic: Sendable {
     /// Adds a line without waiting.
     func add(_ line: [UInt8], at broker: Broker) {
         let begins = state.withLock { state in
-            guard state.lines.count < Self.waitingMax else { return false }
+            guard state.lines.count < Self.waitingMax, state.size < Self.waitingSizeMax else {
+                return false
+            }
             state.lines.append(line)
+            state.size += line.count
             defer { state.isWriting = true }
             return !state.isWriting
         }
@@ -46,14 +62,17 @@ final class AuditTopic: Sendable {
         var failureCount = 0
         while true {
             let lines = state.withLock { state in
-                let lines = broker.isClosed ? [] : state.lines.prefix(Self.batchCountMax)
+                let lines = broker.isClosed ? [] : state.batch
                 state.isWriting = !lines.isEmpty
                 return Array(lines)
             }
             guard !lines.isEmpty else { return }
             do throws(Fault) {
                 try await broker.appendToAudit(lines)
-                state.withLock { $0.lines.removeFirst(lines.count) }
+                state.withLock { state in
+                    state.lines.removeFirst(lines.count)
+                    state.size -= lines.reduce(0) { $0 + $1.count }
+                }
                 failureCount = 0
             } catch {
                 failureCount += 1

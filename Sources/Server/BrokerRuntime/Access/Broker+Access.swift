@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
-internal import ClusterCore
+internal import Bytes
+public import ClusterCore
 public import Faults
+internal import Logging
 internal import Synchronization
 
 // The access rules, users and refused keys, as far as this server has applied the cluster's changes.
@@ -28,12 +30,41 @@ extension Broker {
         guard version != metadata.rulesVersion else { return }
         metadata.rulesVersion = version
         refuseKeys()
-        publish(
-            AccessRules(
-                own?.rules ?? access.rules, mode: own == nil ? access.mode : .enforce,
-                version: version, administrators: settings.administrators, from: own?.file))
+        let previous = accessRules
+        let rules = AccessRules(
+            own?.rules ?? access.rules, mode: own == nil ? access.mode : .enforce,
+            version: version, administrators: settings.administrators, from: own?.file)
+        publish(rules)
         usage.set(access.quotas)
+        warnOfDenyRules(in: rules.rules, since: previous.rules)
     }
+
+    /// Logs the problems of DENY rules that are new to this server. Both lists are sorted.
+    private func warnOfDenyRules(in rules: [AccessRule], since previous: [AccessRule]) {
+        let added = rules.filter { rule in
+            guard rule.effect == .deny else { return false }
+            let place = previous.partitionPoint { $0 < rule }
+            return place == previous.count || previous[place] != rule
+        }
+        guard !added.isEmpty else { return }
+        let review = ruleReview(topics: threads.cluster.current.topics.map(\.name))
+        for warning in review.warnings(for: added) {
+            logger.warning("a DENY rule may have no effect", metadata: ["problem": "\(warning)"])
+        }
+    }
+
+    /// Reviews rules with the settings and users of this server.
+    ///
+    /// - Parameter topics: The topics that warnings may name.
+    public func ruleReview(topics: [String] = []) -> RuleReview {
+        RuleReview(
+            usesDistinguishedNames: settings.usesDistinguishedNames,
+            administrators: settings.administrators, users: access.users.map(\.name),
+            topics: topics)
+    }
+
+    /// Whether there is a user with a password and this name.
+    func hasUser(_ name: String) -> Bool { access.user(name) != nil }
 
     /// Has rules from a file decide on this server, in place of those that the cluster keeps.
     ///

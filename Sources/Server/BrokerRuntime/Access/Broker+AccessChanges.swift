@@ -3,6 +3,7 @@
 public import AccessCore
 internal import ClusterCore
 public import Faults
+internal import Logging
 
 // Changes of access that operators ask for. Any server takes them and passes them to the controller.
 // When a call returns, this server follows the change; the others do within moments.
@@ -23,7 +24,11 @@ extension Broker {
             throw Fault(
                 .invalidArgument, "a cluster has at most \(AccessState.rulesMax) access rules")
         }
-        for rule in rules { try rule.check() }
+        let review = ruleReview()
+        for rule in rules {
+            try rule.check()
+            try review.check(rule)
+        }
         try await runChange { () throws(Fault) in
             for start in stride(from: 0, to: rules.count, by: Self.rulesAtOnce) {
                 let part = Array(rules[start...].prefix(Self.rulesAtOnce))
@@ -93,6 +98,30 @@ extension Broker {
             }
             try self.change(.access(.setMode(mode)))
         }
+    }
+
+    /// Gives a server without a cluster its initial access mode; called before its first change.
+    public func prepareAccess() async throws(Fault) {
+        try await runChange { () throws(Fault) in try self.enforceRulesIfNew() }
+        warnIfRulesAreNotEnforced()
+    }
+
+    /// Enforces the rules of a new data directory if `auth.admins` is set.
+    ///
+    /// On the change thread, before any other change, so that no crash leaves a server without rules.
+    func enforceRulesIfNew() throws(Fault) {
+        guard threads.cluster.current.revision == 0, settings.administrators != Administrators.none
+        else { return }
+        try change(.access(.setMode(.enforce)))
+    }
+
+    /// Warns if `auth.admins` suggests a protection that the stored mode does not give.
+    func warnIfRulesAreNotEnforced() {
+        let mode = accessRules.mode
+        guard mode != .enforce, settings.administrators != Administrators.none else { return }
+        logger.warning(
+            "auth.admins is set, but the access rules are not enforced: every client has full access",
+            metadata: ["mode": "\(mode.word)", "hint": "Run cordwood acl mode enforce."])
     }
 
     /// Sets the password of a user, who is created if needed.

@@ -36,14 +36,16 @@ extension RequestScope {
     public func coordinator(
         of id: String, for operation: Operation
     ) throws(Fault) -> UInt32? {
-        try require(operation, on: Resource(.group, id))
+        guard allowsLookup(operation, on: Resource(.group, id)) else {
+            throw denial(operation, "the group \(id)")
+        }
         return broker.coordinator(of: id)
     }
 
     /// Lists the groups of this server that the caller may see, in the terms of Kafka's protocol.
     public func listGroups(_ request: ListGroups) async -> ListGroups.Answer {
         var answer = await broker.groups.listGroups(request)
-        if !seesAllGroups { answer.groups.removeAll { !sees($0.groupID) } }
+        answer.groups.removeAll { !sees($0.groupID) }
         return answer
     }
 
@@ -52,13 +54,15 @@ extension RequestScope {
     /// - Throws: ``Faults/ErrorCode/overloaded`` when too many requests wait,
     ///   ``Faults/ErrorCode/shuttingDown``.
     public func listGroups() async throws(Fault) -> [GroupListing] {
-        let groups = try await broker.groups.listGroups()
-        return seesAllGroups ? groups : groups.filter { sees($0.id) }
+        try await broker.groups.listGroups().filter { sees($0.id) }
     }
 
-    private var seesAllGroups: Bool { allows(.describe, on: .cluster, isSilent: true) }
-
+    /// Whether a list may name a group. DESCRIBE on the cluster lists all groups that no rule denies.
     private func sees(_ id: String) -> Bool {
-        allows(.describe, on: Resource(.group, id), isSilent: true)
+        let (rules, group) = (broker.accessRules, Resource(.group, id))
+        guard rules.mode == .enforce else { return true }
+        return allows(.describe, on: .cluster, isSilent: true)
+            ? !rules.denies(.describe, on: group, caller.principal, from: caller.host)
+            : allows(.describe, on: group, isSilent: true)
     }
 }

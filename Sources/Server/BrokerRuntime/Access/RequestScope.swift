@@ -22,6 +22,8 @@ public struct RequestScope: Sendable {
     /// The trace that the request belongs to; `nil` for none.
     public let trace: TraceContext?
     let broker: Broker
+    /// The change that the audit records with the next decision; `nil` if the request has named none.
+    private(set) var change: AuditChange?
     /// The version of the access rules that the request has noticed.
     private var rulesVersion: UInt64
 
@@ -45,6 +47,27 @@ public struct RequestScope: Sendable {
     /// Whether the access rules decide.
     public var accessMode: AccessRules.Mode { broker.accessRules.mode }
 
+    /// The name that a request means by a principal: `alice` for Kafka's spelling `User:alice`, unless
+    /// a user has the longer name.
+    public func principalName(_ text: String) -> String {
+        broker.hasUser(text) ? text : text.removingBytes(prefix: Principal.typePrefix) ?? text
+    }
+
+    // MARK: The audit
+
+    /// The scope for the one check that authorizes a change, which the audit records with it.
+    public func recording(_ change: AuditChange) -> RequestScope {
+        var scope = self
+        scope.change = change
+        return scope
+    }
+
+    /// Has the audit record the result of a change of the cluster, such as the rules that a filter
+    /// has removed.
+    public func recordResult(_ result: AuditChange) {
+        if accessMode != .off { broker.audit.noteResult(result, by: self) }
+    }
+
     // MARK: Rights
 
     /// Whether the caller may carry out an operation.
@@ -58,16 +81,18 @@ public struct RequestScope: Sendable {
     ) -> Bool {
         let rules = broker.accessRules
         guard rules.mode != .off else { return true }
-        let isPermitted = permits(operation, on: resource, rules)
+        let isPermitted = caller.permittedOperations(on: resource, by: rules)
+            .contains(OperationSet(operation))
         if !isSilent { note(operation, on: resource, isPermitted, rules) }
         return isPermitted || rules.mode == .watch
     }
 
-    /// Whether the rules permit an operation, whatever their mode.
-    private func permits(
-        _ operation: Operation, on resource: Resource, _ rules: AccessRules
-    ) -> Bool {
-        caller.permittedOperations(on: resource, by: rules).contains(OperationSet(operation))
+    /// Whether the caller may look up a resource for an operation.
+    ///
+    /// An administrative act is recorded by the later check that authorizes the change, not here.
+    func allowsLookup(_ operation: Operation, on resource: Resource) -> Bool {
+        operation.isAdministrative && allows(operation, on: resource, isSilent: true)
+            || allows(operation, on: resource)
     }
 
     /// Throws ``Faults/ErrorCode/accessDenied`` if the caller may not carry out an operation.
@@ -88,23 +113,20 @@ public struct RequestScope: Sendable {
     /// Throws ``Faults/ErrorCode/notAuthenticated`` if rules are in force and the caller has no name.
     public func requirePrincipal() throws(Fault) {
         guard !broker.knows(caller) else { return }
-        throw Fault(.notAuthenticated, "the server does not know who calls")
+        throw Fault(.notAuthenticated, "authentication required")
     }
 
-    private func denial(_ operation: Operation, _ what: String) -> Fault {
+    func denial(_ operation: Operation, _ what: String) -> Fault {
         Fault(
             .accessDenied,
             "\(caller.principal.name) has no \(operation.kafkaName) access to \(what)")
     }
 
     /// Has the audit record a refusal or an administrative act.
-    ///
-    /// - Parameter judged: The resource that the deciding rule is about, if it is another one.
     private func note(
-        _ operation: Operation, on resource: Resource, _ isPermitted: Bool, _ rules: AccessRules,
-        judged: Resource? = nil
+        _ operation: Operation, on resource: Resource, _ isPermitted: Bool, _ rules: AccessRules
     ) {
-        guard !isPermitted || operation.isAdministrative else { return }
+        guard !isPermitted || operation.isAdministrative || change != nil else { return }
         if !isPermitted {
             broker.meters.countDenial()
             broker.clients.noteRefusal(
@@ -118,8 +140,7 @@ public struct RequestScope: Sendable {
             Audit.Attempt(principal: caller.principal, operation: operation, resource: resource),
             outcome, by: self
         ) {
-            rules.decision(
-                operation, on: judged ?? resource, caller.principal, from: caller.host)
+            rules.decision(operation, on: resource, caller.principal, from: caller.host)
         }
     }
 
@@ -129,7 +150,10 @@ public struct RequestScope: Sendable {
     public func topic(
         _ name: String, for operation: Operation
     ) throws(Fault) -> TopicDescription {
-        try broker(for: operation, onTopic: name).topic(name)
+        guard allowsLookup(operation, on: Resource(.topic, name)) else {
+            throw denial(operation, "the topic \(name)")
+        }
+        return try broker.topic(name)
     }
 
     /// Returns the topic with an id.
@@ -139,7 +163,7 @@ public struct RequestScope: Sendable {
         id: TopicID, for operation: Operation
     ) throws(Fault) -> TopicDescription {
         let topic = try broker.topic(id: id)
-        guard allowsTopic(operation, topic.name) else {
+        guard allowsLookup(operation, on: Resource(.topic, topic.name)) else {
             throw denial(operation, "the topic with the id \(id.text)")
         }
         return topic
@@ -190,22 +214,20 @@ public struct RequestScope: Sendable {
     public func broker(
         for operation: Operation, onTopic name: String
     ) throws(Fault) -> Broker {
-        guard allowsTopic(operation, name) else { throw denial(operation, "the topic \(name)") }
+        try require(operation, on: Resource(.topic, name))
         return broker
     }
 
-    /// Whether the caller may carry out an operation on a topic.
+    /// Returns the server that leads a partition; `nil` if there is none at the moment.
     ///
-    /// The right to create or delete in the cluster counts for every topic.
-    private func allowsTopic(_ operation: Operation, _ name: String) -> Bool {
-        let rules = broker.accessRules
-        if rules.mode != .off, operation == .create || operation == .delete,
-            permits(operation, on: .cluster, rules)
-        {
-            note(operation, on: Resource(.topic, name), true, rules, judged: .cluster)
-            return true
-        }
-        return allows(operation, on: Resource(.topic, name))
+    /// Any authenticated caller may ask: a client must reach the leader to learn that it has no access.
+    /// So the topic must be one that the server has chosen, not the client.
+    public func leader(of topic: String, _ number: Int) async throws(Fault) -> UInt32? {
+        try requirePrincipal()
+        let partition = try broker.partition(topic, number)
+        await broker.awaitElection(of: partition)
+        guard !partition.isLeading else { return broker.serverNumber }
+        return broker.leadership(of: try broker.topic(topic).topicID, partition: number)?.leader
     }
 
     // MARK: The cluster
@@ -220,35 +242,6 @@ public struct RequestScope: Sendable {
     ///
     /// The right to write to any topic is enough.
     public func allocateProducerID() async throws(Fault) -> Int64 {
-        let rules = broker.accessRules
-        if rules.mode != .off, !permits(.idempotentWrite, on: .cluster, rules),
-            !caller.mayWriteToAnyTopic(by: rules)
-        {
-            note(.idempotentWrite, on: .cluster, false, rules)
-            guard rules.mode == .watch else { throw denial(.idempotentWrite, "the cluster") }
-        }
-        return try await broker.allocateProducerID()
-    }
-}
-
-extension OperationSet {
-    /// The operations that resources of a kind have.
-    fileprivate init(of kind: ResourceKind) {
-        let operations: [Operation] =
-            switch kind {
-            case .topic:
-                [
-                    .read, .write, .create, .delete, .alter, .describe, .describeConfigs,
-                    .alterConfigs,
-                ]
-            case .group: [.read, .delete, .describe]
-            case .cluster:
-                [
-                    .create, .alter, .describe, .clusterAction, .describeConfigs, .alterConfigs,
-                    .idempotentWrite,
-                ]
-            case .transactionalID: [.write, .describe]
-            }
-        self = operations.reduce(into: OperationSet()) { $0.formUnion(OperationSet($1)) }
+        try await broker(for: .idempotentWrite).allocateProducerID()
     }
 }

@@ -116,6 +116,22 @@ struct AuditTests {
         }
     }
 
+    @Test("an allowed change has a line for each item, a refused one a single line")
+    func changes() async throws {
+        try await Self.run { broker, scope, _ in
+            // Together they are larger than a batch.
+            let name = String(repeating: "\u{1}", count: 5000)
+            let rule = AccessRule(.deny, "bob", .read, on: .group, .literal(name))
+            let change = AuditChange.addRules(Array(repeating: rule, count: 100))
+            #expect(!scope.recording(change).allows(.alter, on: .cluster))
+            let local = GuardedBroker(broker).scope(of: Caller(principal: .local, host: "local"))
+            #expect(local.recording(change).allows(.alter, on: .cluster))
+            let lines = try await Self.lines(of: broker, 101)
+            #expect(lines.count { $0["outcome"] as? String == "refused" } == 1)
+            #expect(lines.allSatisfy { ($0["change"] as? String)?.utf8.count == 4096 })
+        }
+    }
+
     @Test("nobody writes to the topic, and only rules with its name let somebody read it")
     func protected() async throws {
         try await Self.run { broker, scope, _ in
