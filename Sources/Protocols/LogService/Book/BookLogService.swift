@@ -47,7 +47,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         return try await withStatus(for: wanted) {
             let scope = serviceContext.scope(of: request.metadata, context)
             let partition = try partition(in: scope, for: .read)
-            if let leader = try reader(of: partition, for: request.metadata) {
+            if let leader = try await reader(of: wanted, in: partition, for: request.metadata) {
                 return try await serviceContext.relay.pass(request, context, in: scope, to: leader)
             }
             let offset = try offset(wanted, in: partition)
@@ -73,7 +73,12 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         return try await withStatus(for: wanted) {
             let scope = serviceContext.scope(of: request.metadata, context)
             let partition = try partition(in: scope, for: .read)
-            if let leader = try reader(of: partition, for: request.metadata) {
+            // A follower that is in sync gets new records by itself.
+            let waitsHere =
+                partition.isFollowingClosely && wanted >= partition.logStartOffset.rawValue
+            if !waitsHere,
+                let leader = try await reader(of: wanted, in: partition, for: request.metadata)
+            {
                 return serviceContext.relay.passStream(request, context, in: scope, to: leader)
             }
             let start = try offset(wanted, in: partition)
@@ -132,7 +137,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             server.isLeader = true
             return ServerResponse(message: .with { $0.servers = [server] })
         }
-        let leader = leader(in: scope)
+        let leader = await leader(in: scope)
         let servers = broker.servers.filter { !$0.grpcAddress.isEmpty }.map { server in
             Log_V1_Server.with {
                 $0.id = server.name
@@ -167,12 +172,13 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         }
     }
 
-    /// The server that takes the topic's records; `nil` if there is none, or no topic that the caller
-    /// may see.
-    private func leader(in scope: RequestScope) -> ServerDescription? {
+    /// The server that takes the topic's records; `nil` if there is none at the moment.
+    private func leader(in scope: RequestScope) async -> ServerDescription? {
         do throws(Fault) {
-            return serviceContext.broker.leader(of: try partition(in: scope, for: .describe))
+            let number = try await scope.leader(of: serviceContext.settings.bookTopic, 0)
+            return serviceContext.broker.server(number)
         } catch {
+            // A new cluster has not created the topic yet.
             return nil
         }
     }
@@ -190,18 +196,24 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         try serviceContext.broker.leader(of: partition, for: metadata)
     }
 
-    /// The other server that reads the topic's records for a client; `nil` if this one does, since the
-    /// book's clients read from followers.
+    /// The other server that reads an offset for a client; `nil` if this one does.
+    ///
+    /// The book's clients read from followers, which learn of a commit after the producer does. So a
+    /// replica serves the records that it has, and only a confirmed leader says that there is none.
     private func reader(
-        of partition: Partition, for metadata: Metadata
-    ) throws(RPCError) -> ServerDescription? {
+        of wanted: UInt64, in partition: Partition, for metadata: Metadata
+    ) async throws -> ServerDescription? {
         do throws(Fault) {
-            _ = try partition.bounds
-            return nil
+            let bounds = try partition.bounds
+            if let offset = Int64(exactly: wanted), bounds.contains(Offset(offset)) { return nil }
         } catch {
             // Reading says what else is wrong.
-            return error.code == .notLeader ? try leader(of: partition, for: metadata) : nil
+            guard error.code == .notLeader else { return nil }
         }
+        await serviceContext.broker.awaitElection(of: partition)
+        if let leader = try leader(of: partition, for: metadata) { return leader }
+        if partition.isLeading { try await partition.beginConfirmation().wait() }
+        return nil
     }
 
     private func record(of request: Log_V1_ProduceRequest) throws(Fault) -> Record {

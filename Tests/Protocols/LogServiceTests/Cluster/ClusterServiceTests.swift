@@ -101,15 +101,16 @@ struct ClusterServiceTests {
         }
     }
 
-    @Test("the book's clients write to the leader, and read from followers")
+    @Test("the book's clients write to the leader, and ask it for what a follower lacks")
     func book() async throws {
         try await ClusterFixture.run { fixture in
             let address = await leader {
                 _ = try await fixture.book.produce(.with { $0.record.value = .init("a".utf8) })
             }
             #expect(address == Self.second)
-            let read = await failure { _ = try await fixture.book.consume(.init()) }
-            #expect(read?.status == .outOfRange)
+            // Only the leader knows whether an offset beyond the follower's log is committed.
+            let reader = await leader { _ = try await fixture.book.consume(.init()) }
+            #expect(reader == Self.second)
         }
     }
 
