@@ -15,7 +15,13 @@ extension RequestHandlers {
         var response = AlterPartitionReassignmentsResponse()
         response.allowReplicationFactorChange = request.allowReplicationFactorChange
         response.errorMessage = nil
-        guard let broker = context.broker(for: .alter) else {
+        let change = AuditChange.movePartitions(
+            request.topics.flatMap { topic in
+                topic.partitions.map {
+                    (topic.name, $0.partitionIndex, $0.replicas?.map { "\($0)" })
+                }
+            })
+        guard let broker = context.recording(change).broker(for: .alter) else {
             response.errorCode = .clusterAuthorizationFailed
             return response
         }

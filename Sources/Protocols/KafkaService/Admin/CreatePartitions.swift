@@ -39,7 +39,8 @@ extension RequestHandlers {
         let count = Int(asked.count)
         // Check the count before the replica assignment.
         let (broker, before) = try await Refusal.of { () throws(Fault) in
-            let broker = try scope.broker(for: .alter, onTopic: asked.name)
+            let change = AuditChange("increase partitions to \(count)").dryRun(validateOnly)
+            let broker = try scope.recording(change).broker(for: .alter, onTopic: asked.name)
             let before = try broker.topic(asked.name).partitionCount
             _ = try await broker.createPartitions(asked.name, count: count, validateOnly: true)
             return (broker, before)

@@ -61,8 +61,14 @@ extension RequestHandlers {
     private func create(
         _ asked: CreateTopicsRequest.CreatableTopic, validateOnly: Bool, in scope: RequestScope
     ) async throws(Refusal) -> TopicDescription {
+        let partitions = max(Int(asked.numPartitions), asked.assignments.count)
+        let change = AuditChange.createTopic(
+            partitions: partitions > 0 ? partitions : nil,
+            replicas: asked.replicationFactor > 0 ? Int(asked.replicationFactor) : nil,
+            settings: Dictionary(asked.configs.map { ($0.name, $0.value ?? "") }) { $1 }
+        ).dryRun(validateOnly)
         let broker = try await Refusal.of { () throws(Fault) in
-            let broker = try scope.broker(for: .create, onTopic: asked.name)
+            let broker = try scope.recording(change).broker(for: .create, onTopic: asked.name)
             try broker.checkIsNew(asked.name)
             return broker
         }

@@ -44,9 +44,11 @@ extension RequestHandlers {
         guard asked.offset >= -1 else {
             throw Refusal(.offsetOutOfRange, "\(asked.offset) is no offset")
         }
+        let change = AuditChange.deleteRecords(
+            partition: asked.partitionIndex, before: asked.offset)
         return try await Refusal.of { () throws(Fault) in
             let partition = try ledPartition(
-                topic, asked.partitionIndex, in: scope, for: .delete)
+                topic, asked.partitionIndex, in: scope.recording(change), for: .delete)
             // -1 means the high watermark.
             let start = try await partition.deleteRecords(
                 before: asked.offset < 0 ? nil : Offset(asked.offset))

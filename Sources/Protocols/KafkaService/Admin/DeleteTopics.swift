@@ -61,7 +61,7 @@ extension RequestHandlers {
                 if let name = asked.name { try scope.topic(name, for: .delete) } else {
                     try scope.topic(id: TopicID(asked.topicId), for: .delete)
                 }
-            try await scope.broker(for: .delete, onTopic: topic.name)
+            try await scope.recording(.deleteTopic).broker(for: .delete, onTopic: topic.name)
                 .deleteTopic(topic.name, id: topic.topicID)
             logger.info("deleted a topic", metadata: ["topic": "\(topic.name)"])
             return topic

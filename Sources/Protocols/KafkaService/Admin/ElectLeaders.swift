@@ -14,7 +14,9 @@ extension RequestHandlers {
         _ request: ElectLeadersRequest, _ context: RequestContext
     ) async -> ElectLeadersResponse {
         var response = ElectLeadersResponse()
-        guard let broker = context.broker(for: .alter) else {
+        let change = AuditChange.electLeaders(
+            request.topicPartitions?.map { ($0.topic, $0.partitions) })
+        guard let broker = context.recording(change).broker(for: .alter) else {
             response.errorCode = .clusterAuthorizationFailed
             return response
         }

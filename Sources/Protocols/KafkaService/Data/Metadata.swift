@@ -41,12 +41,13 @@ extension RequestHandlers {
             settings.autoCreateTopics
             && (context.apiVersion < 4 || request.allowAutoTopicCreation)
         // Deduplicate topics, as Kafka does: repeats would inflate the response.
-        var names: Set<String> = []
+        var names: Set<ExactName> = []
         var ids: Set<KafkaUUID> = []
         for topic in asked {
             let isNew =
                 topic.isNamedByID
-                ? ids.insert(topic.topicId).inserted : names.insert(topic.name ?? "").inserted
+                ? ids.insert(topic.topicId).inserted
+                : names.insert(ExactName(topic.name ?? "")).inserted
             guard isNew else { continue }
             var row = await row(topic, mayCreate: mayCreate, view)
             // For a topic requested by id the name is unknown or secret, and early versions cannot
@@ -100,7 +101,7 @@ extension RequestHandlers {
     private func create(
         _ name: String, in scope: RequestScope
     ) async throws(Fault) -> TopicDescription {
-        let broker = try scope.broker(for: .create, onTopic: name)
+        let broker = try scope.recording(.createTopic()).broker(for: .create, onTopic: name)
         do throws(Fault) {
             let topic = try await broker.createTopic(name, partitionCount: nil, settings: [:])
             logger.info(

@@ -10,7 +10,7 @@ extension RequestHandlers {
     func deleteGroups(
         _ request: DeleteGroupsRequest, _ context: RequestContext
     ) async -> DeleteGroupsResponse {
-        let (coordinator, groups, refused) = context.scope.groups(
+        let (coordinator, groups, refused) = context.scope.recording(.deleteGroup).groups(
             for: .delete, on: request.groupsNames)
         let errors = await coordinator.deleteGroups(DeleteGroups(groupIDs: groups)).errors
         var response = DeleteGroupsResponse()

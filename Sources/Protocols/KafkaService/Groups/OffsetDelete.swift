@@ -14,7 +14,10 @@ extension RequestHandlers {
         // The row in the response for each entry's error.
         var places: [(topic: Int, partition: Int)] = []
         var response = OffsetDeleteResponse()
-        guard let groups = context.groups(for: .delete, on: request.groupId) else {
+        let change = AuditChange.deleteOffsets(
+            request.topics.map { ($0.name, $0.partitions.map(\.partitionIndex)) })
+        guard let groups = context.recording(change).groups(for: .delete, on: request.groupId)
+        else {
             response.errorCode = .groupAuthorizationFailed
             return response
         }

@@ -6,11 +6,9 @@ internal import KafkaProtocol
 
 // Access rules as Kafka's messages have them: a principal is `User:NAME`, everything else a code.
 
-private let principalType = "User:"
-
 extension AccessRule {
     /// The principal as Kafka writes it.
-    var kafkaPrincipal: String { principalType + principal }
+    var kafkaPrincipal: String { Principal.typePrefix + principal }
 
     /// Reads a rule to be created.
     init(_ creation: CreateAclsRequest.AclCreation) throws(Refusal) {
@@ -33,11 +31,11 @@ extension AccessRule {
             throw Refusal(
                 .invalidRequest, "a rule allows or denies: \(creation.permissionType) is neither")
         }
-        guard creation.principal.hasPrefix(principalType) else {
+        guard let principal = creation.principal.removingBytes(prefix: Principal.typePrefix) else {
             throw Refusal(.invalidRequest, "a principal is written User:NAME")
         }
         self.init(
-            effect, String(creation.principal.dropFirst(principalType.count)), operation, on: kind,
+            effect, principal, operation, on: kind,
             Pattern(creation.resourceName, isPrefix: creation.resourcePatternType == 4),
             from: creation.host)
         do throws(Fault) {
@@ -61,9 +59,8 @@ extension RuleFilter {
             kind: try Self.value(resourceType, "type of resource"), name: name,
             nameMatch: nameMatch,
             // No rule has an empty principal, nor one of another type.
-            principal: principal.map {
-                $0.hasPrefix(principalType) ? String($0.dropFirst(principalType.count)) : ""
-            }, host: host, operation: try Self.value(operation, "operation"),
+            principal: principal.map { $0.removingBytes(prefix: Principal.typePrefix) ?? "" },
+            host: host, operation: try Self.value(operation, "operation"),
             effect: try Self.value(permissionType, "type of permission"))
     }
 

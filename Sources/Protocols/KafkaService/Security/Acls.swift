@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
@@ -73,19 +74,28 @@ extension RequestHandlers {
     func createAcls(
         _ request: CreateAclsRequest, _ context: RequestContext
     ) async -> CreateAclsResponse {
-        let access = Result { () throws(Refusal) in try self.rules(for: .alter, context) }
+        let parsed = request.creations.map { creation in
+            Result { () throws(Refusal) in try AccessRule(creation) }
+        }
+        let access = Result { () throws(Refusal) in
+            let broker = try self.rules(
+                for: .alter, context.recording(.addRules(parsed.successes())))
+            return (broker, broker.ruleReview())
+        }
         var rules: [AccessRule] = []
-        var refusals = request.creations.map { creation -> Refusal? in
+        var refusals = parsed.map { result -> Refusal? in
             do throws(Refusal) {
-                _ = try access.get()
-                rules.append(try AccessRule(creation))
+                let (_, review) = try access.get()
+                let rule = try result.get()
+                do throws(Fault) { try review.check(rule) } catch { throw Refusal(error) }
+                rules.append(rule)
                 return nil
             } catch {
                 return error
             }
         }
         do throws(Fault) {
-            if case .success(let broker) = access, !rules.isEmpty {
+            if case .success((let broker, _)) = access, !rules.isEmpty {
                 try await broker.addAccessRules(rules)
             }
         } catch {
@@ -104,26 +114,25 @@ extension RequestHandlers {
     func deleteAcls(
         _ request: DeleteAclsRequest, _ context: RequestContext
     ) async -> DeleteAclsResponse {
-        let access = Result { () throws(Refusal) in try self.rules(for: .alter, context) }
-        var filters: [RuleFilter] = []
-        var refusals = request.filters.map { filter -> Refusal? in
-            do throws(Refusal) {
-                _ = try access.get()
-                filters.append(
-                    try RuleFilter(
-                        resourceType: filter.resourceTypeFilter, name: filter.resourceNameFilter,
-                        patternType: filter.patternTypeFilter, principal: filter.principalFilter,
-                        host: filter.hostFilter, operation: filter.operation,
-                        permissionType: filter.permissionType))
-                return nil
-            } catch {
-                return error
+        let parsed = request.filters.map { filter in
+            Result { () throws(Refusal) in
+                try RuleFilter(
+                    resourceType: filter.resourceTypeFilter, name: filter.resourceNameFilter,
+                    patternType: filter.patternTypeFilter, principal: filter.principalFilter,
+                    host: filter.hostFilter, operation: filter.operation,
+                    permissionType: filter.permissionType)
             }
         }
+        let filters = parsed.successes()
+        let access = Result { () throws(Refusal) in
+            try self.rules(for: .alter, context.recording(.removeRules(matching: filters)))
+        }
+        var refusals = parsed.map { access.refusal ?? $0.refusal }
         var removed: [[AccessRule]] = []
         do throws(Fault) {
             if case .success(let broker) = access, !filters.isEmpty {
                 removed = try await broker.removeAccessRules(filters)
+                context.scope.recordResult(.removedRules(Array(removed.joined())))
             }
         } catch {
             refusals = refusals.map { $0 ?? Refusal(error) }

@@ -46,24 +46,22 @@ extension RequestHandlers {
     func alterClientQuotas(
         _ request: AlterClientQuotasRequest, _ context: RequestContext
     ) async -> AlterClientQuotasResponse {
-        let broker = Result { () throws(Refusal) in
-            try context.clusterBroker(for: .alterConfigs)
-        }
         var changed: Set<QuotaSubject> = []
-        var quotas: [ClientQuota] = []
-        var refusals = request.entries.map { entry -> Refusal? in
-            do throws(Refusal) {
-                _ = try broker.get()
+        let parsed = request.entries.map { entry in
+            Result { () throws(Refusal) -> [ClientQuota] in
                 let subject = try QuotaSubject(entry)
                 guard changed.insert(subject).inserted else {
                     throw Refusal.twice("entity", subject.text)
                 }
-                quotas += try entry.quotas(of: subject)
-                return nil
-            } catch {
-                return error
+                return try entry.quotas(of: subject)
             }
         }
+        let quotas = Array(parsed.successes().joined())
+        let broker = Result { () throws(Refusal) in
+            try context.recording(.setQuotas(quotas).dryRun(request.validateOnly))
+                .clusterBroker(for: .alterConfigs)
+        }
+        var refusals = parsed.map { broker.refusal ?? $0.refusal }
         if case .success(let broker) = broker, !request.validateOnly {
             do throws(Fault) {
                 try await broker.changeQuotas(quotas)
@@ -201,7 +199,7 @@ private struct QuotaFilter {
         if isStrict, subject.parts.count != matches.count { return false }
         return matches.allSatisfy { part, match in
             guard let name = subject[keyPath: part.path] else { return false }
-            return if case .name(let wanted) = match { name == wanted } else { true }
+            return if case .name(let wanted) = match { name.isIdentical(to: wanted) } else { true }
         }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+internal import BrokerRuntime
 internal import Faults
 internal import KafkaProtocol
 internal import Sasl
@@ -22,19 +23,19 @@ extension RequestHandlers {
             return response
         }
         let asked = (request.users ?? []).map(\.name)
-        let repeatedNames = asked.repeated
-        var known: [String: [ScramCredential]] = [:]
-        for user in users { known[user.name] = user.credentials }
-        var answered: Set<String> = []
+        let repeatedNames = asked.map(ExactName.init).repeated
+        var known: [ExactName: [ScramCredential]] = [:]
+        for user in users { known[ExactName(user.name)] = user.credentials }
+        var answered: Set<ExactName> = []
         let names = asked.isEmpty ? users.map { $0.name } : asked
-        for name in names where answered.insert(name).inserted {
+        for name in names where answered.insert(ExactName(name)).inserted {
             var row = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult()
             row.user = name
             row.errorMessage = nil
-            if repeatedNames.contains(name) {
+            if repeatedNames.contains(ExactName(name)) {
                 row.errorCode = .duplicateResource
                 row.errorMessage = Refusal.twice("user", name).message
-            } else if let credentials = known[name] {
+            } else if let credentials = known[ExactName(name)] {
                 row.credentialInfos = credentials.map { credential in
                     var info = DescribeUserScramCredentialsResponse.CredentialInfo()
                     info.mechanism = Int8(credential.mechanism.rawValue)
@@ -54,15 +55,15 @@ extension RequestHandlers {
         _ request: AlterUserScramCredentialsRequest, _ context: RequestContext
     ) async -> AlterUserScramCredentialsResponse {
         let names = request.deletions.map(\.name) + request.upsertions.map(\.name)
-        let repeatedNames = names.repeated
-        var answered: Set<String> = []
+        let repeatedNames = names.map(ExactName.init).repeated
+        var answered: Set<ExactName> = []
         var response = AlterUserScramCredentialsResponse()
-        for (place, name) in names.enumerated() where answered.insert(name).inserted {
+        for (place, name) in names.enumerated() where answered.insert(ExactName(name)).inserted {
             var row = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult()
             row.user = name
             row.errorMessage = nil
             do throws(Refusal) {
-                guard !repeatedNames.contains(name) else {
+                guard !repeatedNames.contains(ExactName(name)) else {
                     var refusal = Refusal.twice("user", name)
                     refusal.code = .duplicateResource
                     throw refusal
@@ -86,8 +87,13 @@ extension RequestHandlers {
         _ deletion: AlterUserScramCredentialsRequest.ScramCredentialDeletion,
         _ context: RequestContext
     ) async throws(Refusal) {
+        let parsed = Result { () throws(Refusal) in try Self.mechanism(deletion.mechanism) }
+        var context = context
+        if case .success(let mechanism) = parsed {
+            context = context.recording(.removePassword(of: deletion.name, mechanism))
+        }
         let credentials = try credentials(for: .alter, in: context)
-        let mechanism = try Self.mechanism(deletion.mechanism)
+        let mechanism = try parsed.get()
         try await Refusal.of { () async throws(Fault) in
             try await credentials.removeCredentials(ofUser: deletion.name, mechanism)
         }
@@ -97,12 +103,14 @@ extension RequestHandlers {
         _ upsertion: AlterUserScramCredentialsRequest.ScramCredentialUpsertion,
         _ context: RequestContext
     ) async throws(Refusal) {
-        let credentials = try credentials(for: .alter, in: context)
+        let parsed = Result { () throws(Refusal) in try Self.mechanism(upsertion.mechanism) }
+        let change = AuditChange.setPassword(of: upsertion.name, [parsed].successes())
+        let credentials = try credentials(for: .alter, in: context.recording(change))
         // A salted password is as good as the password itself.
         guard context.isPrivate else {
             throw Refusal(.policyViolation, "credentials are taken over TLS only")
         }
-        let mechanism = try Self.mechanism(upsertion.mechanism)
+        let mechanism = try parsed.get()
         let credential = ScramCredential(
             saltedPassword: upsertion.saltedPassword, salt: upsertion.salt,
             iterations: Int(upsertion.iterations), mechanism)

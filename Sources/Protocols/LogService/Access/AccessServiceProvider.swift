@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import GRPCCore
 internal import LogAPI
@@ -20,18 +21,39 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         try serviceContext.scope(of: metadata, context).broker(for: operation)
     }
 
+    /// Authorizes a change of the cluster, which the audit records.
+    ///
+    /// A caller without the right is refused even if the request is malformed.
+    private func authorize<Value>(
+        _ operation: Operation, in scope: RequestScope, _ change: (Value) -> AuditChange,
+        parse: () throws(Fault) -> Value
+    ) throws(Fault) -> (Broker, Value) {
+        let parsed = Result(catching: parse)
+        var scope = scope
+        if case .success(let value) = parsed { scope = scope.recording(change(value)) }
+        return (try scope.broker(for: operation), try parsed.get())
+    }
+
     // MARK: Rules
 
     func listAccessRules(
         request: ServerRequest<Cordwood_V1_ListAccessRulesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListAccessRulesResponse> {
         try await answer {
-            let broker = try broker(for: .describe, request.metadata, context)
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let broker = try scope.broker(for: .describe)
             let filter = try request.message.filter.filter()
+            // Rules may be stored with either spelling of the principal.
+            var (plain, typed) = (filter, filter)
+            plain.principal = filter.principal.map(scope.principalName)
+            typed.principal = plain.principal.map { Principal.typePrefix + $0 }
             let rules = broker.accessRules
+            let selected = rules.rules.filter { plain.selects($0) || typed.selects($0) }
             return .with {
-                $0.rules = rules.rules.filter(filter.selects).map(Cordwood_V1_AccessRule.init)
+                $0.rules = selected.map(Cordwood_V1_AccessRule.init)
                 $0.mode = rules.mode.word
+                $0.warnings = broker.ruleReview(topics: scope.topics.map(\.name))
+                    .warnings(for: selected)
             }
         }
     }
@@ -40,10 +62,18 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_AddAccessRulesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_AddAccessRulesResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
-            let rules = try request.message.rules.map { rule throws(Fault) in try rule.rule() }
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let (broker, rules) = try authorize(.alter, in: scope, AuditChange.addRules) {
+                () throws(Fault) -> [AccessRule] in
+                try request.message.rules.map { message throws(Fault) in
+                    var rule = try message.rule()
+                    rule.principal = scope.principalName(rule.principal)
+                    return rule
+                }
+            }
             try await broker.addAccessRules(rules)
-            return .init()
+            let review = broker.ruleReview(topics: scope.topics.map(\.name))
+            return .with { $0.warnings = review.warnings(for: rules) }
         }
     }
 
@@ -51,9 +81,18 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_RemoveAccessRulesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RemoveAccessRulesResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
-            let removed = try await broker.removeAccessRules([request.message.filter.filter()])
-            return .with { $0.rules = removed.joined().map(Cordwood_V1_AccessRule.init) }
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let (broker, filters) = try authorize(.alter, in: scope, AuditChange.removeRules) {
+                () throws(Fault) -> [RuleFilter] in [try request.message.filter.filter()]
+            }
+            // Rules that are stored for `User:alice` can be removed without those for `alice`.
+            var filter = filters[0]
+            if !broker.accessRules.rules.contains(where: filter.selects) {
+                filter.principal = filter.principal.map(scope.principalName)
+            }
+            let removed = Array(try await broker.removeAccessRules([filter]).joined())
+            scope.recordResult(.removedRules(removed))
+            return .with { $0.rules = removed.map(Cordwood_V1_AccessRule.init) }
         }
     }
 
@@ -61,20 +100,22 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_CheckAccessRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_CheckAccessResponse> {
         try await answer {
-            let broker = try broker(for: .describe, request.metadata, context)
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let broker = try scope.broker(for: .describe)
             let request = request.message
             let operation = try word(request.operation, "operation", Operation.init(kafkaName:))
             let kind = try word(
                 request.resourceType, "type of resource", ResourceKind.init(kafkaName:))
-            let rules = broker.accessRules
+            let (rules, name) = (broker.accessRules, scope.principalName(request.principal))
             // Administrators are named with a proof, so a name alone is none.
             let decision = rules.decision(
                 operation, on: kind == .cluster ? .cluster : Resource(kind, request.name),
-                Principal(name: request.principal, proof: .nothing), from: request.host)
+                Principal(name: name, proof: .nothing), from: request.host)
             return .with {
                 $0.allowed = decision.isAllowed
                 if case .rule(let rule) = decision.reason { $0.rule = .init(rule) }
                 $0.mode = rules.mode.word
+                $0.warnings = broker.ruleReview().warnings(forCheckOf: name, from: request.host)
             }
         }
     }
@@ -84,6 +125,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_SetAccessModeResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
+                .recording(AuditChange("set access mode \(request.message.mode)"))
             let broker = try scope.broker(for: .alter)
             let mode = try word(request.message.mode, "mode", AccessRules.Mode.init(word:))
             let wasOff = broker.accessRules.mode == .off
@@ -117,10 +159,14 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SetUserCredentialsRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SetUserCredentialsResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let scope = serviceContext.scope(of: request.metadata, context)
             let request = request.message
-            let credentials = try request.credentials.map { credential throws(Fault) in
-                try credential.credential()
+            let change = { (credentials: [ScramCredential]) in
+                AuditChange.setPassword(of: request.user, credentials.map(\.mechanism))
+            }
+            let (broker, credentials) = try authorize(.alter, in: scope, change) {
+                () throws(Fault) -> [ScramCredential] in
+                try request.credentials.map { message throws(Fault) in try message.credential() }
             }
             try await broker.setCredentials(credentials, ofUser: request.user)
             return .init()
@@ -131,8 +177,10 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_RemoveUserRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RemoveUserResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
-            try await broker.removeCredentials(ofUser: request.message.user)
+            let user = request.message.user
+            try await serviceContext.scope(of: request.metadata, context)
+                .recording(.removePassword(of: user, nil)).broker(for: .alter)
+                .removeCredentials(ofUser: user)
             return .init()
         }
     }
@@ -152,9 +200,20 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SetQuotasRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SetQuotasResponse> {
         try await answer {
-            let broker = try broker(for: .alterConfigs, request.metadata, context)
-            let quotas = try request.message.quotas.map { quota throws(Fault) in try quota.quota() }
-            try await broker.changeQuotas(quotas)
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let (broker, quotas) = try authorize(.alterConfigs, in: scope, AuditChange.setQuotas) {
+                () throws(Fault) -> [ClientQuota] in
+                try request.message.quotas.map { message throws(Fault) in try message.quota() }
+            }
+            let stored = Set(broker.quotas.map(\.subject))
+            try await broker.changeQuotas(
+                quotas.map { quota in
+                    // A quota that is stored for `User:alice` must stay removable.
+                    guard quota.limit > 0 || !stored.contains(quota.subject) else { return quota }
+                    var quota = quota
+                    quota.subject.user = quota.subject.user.map(scope.principalName)
+                    return quota
+                })
             return .init()
         }
     }
@@ -178,8 +237,9 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
             let key = request.message.key
-            try await scope.broker(for: .alter).refuseKey(
-                Array(key.fingerprint), note: key.note, by: scope.caller)
+            let fingerprint = Array(key.fingerprint)
+            try await scope.recording(.refuseKey(fingerprint, note: key.note)).broker(for: .alter)
+                .refuseKey(fingerprint, note: key.note, by: scope.caller)
             return .init()
         }
     }
@@ -188,8 +248,9 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_AcceptKeyRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_AcceptKeyResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
-            let wasRefused = try await broker.acceptKey(Array(request.message.fingerprint))
+            let fingerprint = Array(request.message.fingerprint)
+            let wasRefused = try await serviceContext.scope(of: request.metadata, context)
+                .recording(.acceptKey(fingerprint)).broker(for: .alter).acceptKey(fingerprint)
             return .with { $0.wasRefused = wasRefused }
         }
     }

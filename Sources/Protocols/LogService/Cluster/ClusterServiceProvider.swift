@@ -23,6 +23,13 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         try serviceContext.scope(of: metadata, context).broker(for: operation)
     }
 
+    /// Returns the broker, for a change of the cluster that the audit records.
+    private func broker(
+        for change: AuditChange, _ metadata: Metadata, _ context: ServerContext
+    ) throws(Fault) -> Broker {
+        try serviceContext.scope(of: metadata, context).recording(change).broker(for: .alter)
+    }
+
     func getClusterStatus(
         request: ServerRequest<Cordwood_V1_GetClusterStatusRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_GetClusterStatusResponse> {
@@ -66,7 +73,9 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SetServerModeRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SetServerModeResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let change = AuditChange(
+                "set mode of server \(request.message.server) to \(request.message.mode)")
+            let broker = try broker(for: change, request.metadata, context)
             let word = request.message.mode
             guard let mode = ServerMode.allCases.first(where: { $0.word == word }) else {
                 throw Fault(
@@ -82,7 +91,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_RemoveServerRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RemoveServerResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let change = AuditChange("remove server \(request.message.server)")
+            let broker = try broker(for: change, request.metadata, context)
             let number = try broker.serverNumber(named: request.message.server)
             let survey = await broker.survey()
             try await broker.removeServer(number)
@@ -98,7 +108,10 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_MovePartitionRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_MovePartitionResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let change = AuditChange.movePartitions([
+                (request.message.topic, request.message.partition, request.message.servers)
+            ])
+            let broker = try broker(for: change, request.metadata, context)
             let request = request.message
             try RequestChecks.topicName(request.topic)
             let servers = try request.servers.map { server throws(Fault) in
@@ -113,7 +126,11 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_RecoverClusterRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RecoverClusterResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let change = AuditChange(
+                "recover cluster without servers "
+                    + request.message.lostServers.joined(separator: ", ")
+            ).dryRun(!request.message.confirmed)
+            let broker = try broker(for: change, request.metadata, context)
             let request = request.message
             let lost = try request.lostServers.map { server throws(Fault) in
                 try broker.lostServerNumber(named: server)
@@ -129,7 +146,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_BalanceReplicasRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_BalanceReplicasResponse> {
         try await answer {
-            let broker = try broker(for: .alter, request.metadata, context)
+            let change = AuditChange("balance replicas").dryRun(request.message.dryRun)
+            let broker = try broker(for: change, request.metadata, context)
             let (moves, begun) = try await broker.balanceReplicas(dryRun: request.message.dryRun)
             return .with {
                 $0.moves = moves.map(Cordwood_V1_ReplicaMove.init)

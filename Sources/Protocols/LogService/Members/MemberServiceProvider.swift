@@ -26,6 +26,14 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         return try serviceContext.members(for: operation, in: scope).gossip
     }
 
+    /// Returns the gossip of this server, for a change that the audit records.
+    private func gossip(
+        to change: String, _ metadata: Metadata, _ context: ServerContext
+    ) throws(Fault) -> any ServerGossip {
+        let scope = serviceContext.scope(of: metadata, context).recording(AuditChange(change))
+        return try serviceContext.members(for: .alter, in: scope).gossip
+    }
+
     // MARK: Members
 
     func listMembers(
@@ -87,7 +95,9 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_JoinMembersRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_JoinMembersResponse> {
         try await answer {
-            let gossip = try gossip(for: .alter, request.metadata, context)
+            let gossip = try gossip(
+                to: "join " + request.message.addresses.joined(separator: ", "), request.metadata,
+                context)
             let addresses = try MemberChecks.addresses(request.message.addresses)
             let outcome = try await gossip.join(
                 addresses, replayEvents: request.message.replayEvents)
@@ -107,7 +117,7 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_LeaveMembersRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_LeaveMembersResponse> {
         try await answer {
-            let gossip = try gossip(for: .alter, request.metadata, context)
+            let gossip = try gossip(to: "leave gossip", request.metadata, context)
             try await gossip.leave()
             return Cordwood_V1_LeaveMembersResponse()
         }
@@ -117,7 +127,10 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ForceLeaveRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ForceLeaveResponse> {
         try await answer {
-            let gossip = try gossip(for: .alter, request.metadata, context)
+            let gossip = try gossip(
+                to:
+                    "\(request.message.prune ? "prune" : "force-leave") member \(request.message.name)",
+                request.metadata, context)
             try await gossip.forceLeave(
                 MemberChecks.name(request.message.name), prune: request.message.prune)
             return Cordwood_V1_ForceLeaveResponse()
@@ -130,7 +143,8 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SendEventRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SendEventResponse> {
         try await answer {
-            let gossip = try gossip(for: .alter, request.metadata, context)
+            let gossip = try gossip(
+                to: "send event \(request.message.name)", request.metadata, context)
             let event = request.message
             guard !event.name.isEmpty else {
                 throw Fault(.invalidArgument, "the event has no name")
@@ -147,7 +161,8 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         let lifetime = CallLifetime(drain: drain, metadata: request.metadata)
         return StreamingServerResponse { writer in
             try await withStatus {
-                let gossip = try gossip(for: .alter, request.metadata, context)
+                let gossip = try gossip(
+                    to: "send query \(request.message.name)", request.metadata, context)
                 let query = try MemberChecks.query(request.message)
                 try await lifetime.run {
                     for await news in try await gossip.query(query) {
@@ -192,7 +207,8 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ChangeKeyRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ChangeKeyResponse> {
         try await answer {
-            let gossip = try gossip(for: .alter, request.metadata, context)
+            let gossip = try gossip(
+                to: "\(request.message.action) gossip key", request.metadata, context)
             let action = try MemberChecks.action(request.message.action)
             let key = request.message.keyBytes
             guard [16, 24, 32].contains(key.count) else {

@@ -64,8 +64,13 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_SetLogLevelRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_SetLogLevelResponse> {
         try await answer {
-            let (answers, _) = try await askAll(request, context, for: .alter) {
-                (message, broker) async throws -> Cordwood_V1_SetLogLevelResponse in
+            let (level, server) = (request.message.level, request.message.server)
+            let target = server.isEmpty ? "all servers" : "server \(server)"
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let broker = try scope.recording(AuditChange("set log level of \(target) to \(level)"))
+                .broker(for: .alter)
+            let (answers, _) = try await askAll(request, context, in: scope) {
+                message async throws -> Cordwood_V1_SetLogLevelResponse in
                 let wanted =
                     try message.server.isEmpty ? nil : broker.serverNumber(named: message.server)
                 guard wanted == nil || wanted == broker.serverNumber else { return .init() }
