@@ -30,7 +30,7 @@ struct AclAllowCommand: Verb {
         usage: "cordwood acl allow PRINCIPAL OPERATIONS RESOURCES [--from HOST] [options]",
         discussion: examples(
             "cordwood acl allow bob read --topic orders --group billing",
-            "cordwood acl allow 'CN=shop' create,write --topic 'shop-*' --from 10.0.0.0/8",
+            "cordwood acl allow shop create,write --topic 'shop-*' --from 10.0.0.0/8",
             RuleOptions.explanation))
 
     @OptionGroup var rule: RuleOptions
@@ -66,8 +66,9 @@ struct AclDenyCommand: Verb {
 /// The arguments of new rules.
 struct RuleOptions: ParsableArguments {
     static let explanation = """
-        PRINCIPAL is the name of a user or of a certificate; '*' is everybody, callers without a name \
-        included. OPERATIONS are read, write, create, delete, alter, describe, describe-configs, \
+        PRINCIPAL is the name of a user or of a certificate, with or without Kafka's prefix User:. '*' \
+        is everybody, callers without a name included. \
+        OPERATIONS are read, write, create, delete, alter, describe, describe-configs, \
         alter-configs, cluster-action, idempotent-write or all, separated by commas. To allow read, \
         write, delete or alter is to allow describe as well. A name with * at its end stands for all \
         names that begin like it.
@@ -111,12 +112,17 @@ struct RuleOptions: ParsableArguments {
         _ effect: AccessRule.Effect, _ connection: ClientOptions, _ session: Session
     ) async throws {
         let rules = try self.rules(effect)
-        let mode = try await connection.withClient(in: session) { client in
+        let (stored, mode, warnings) = try await connection.withClient(in: session) { client in
             try await client.addAccessRules(rules)
-            return try await client.listAccessRules(RuleFilter(principal: principal)).mode
+            return try await client.reviewAccessRules(RuleFilter(principal: principal))
         }
-        for rule in rules { session.console.say(AclText.line(rule)) }
-        if principal == AccessRule.everybody {
+        // The server stores the principal without the prefix `User:`.
+        let added = rules.map { rule in
+            rule.withoutPrincipalType.flatMap { stored.contains($0) ? $0 : nil } ?? rule
+        }
+        for rule in added { session.console.say(AclText.line(rule)) }
+        AclText.say(warnings, in: session)
+        if added.contains(where: { $0.principal == AccessRule.everybody }) {
             session.console.say("* is everybody, callers without a name included")
         }
         if mode != .enforce {
@@ -159,8 +165,12 @@ struct ResourceOptions: ParsableArguments {
 enum AclText {
     /// The pattern that a text stands for; `*` at the end makes it a prefix.
     static func pattern(_ text: String) -> AccessRule.Pattern {
-        guard text != "*", text.hasSuffix("*") else { return .literal(text) }
-        return .prefixed(String(text.dropLast()))
+        guard text != "*", text.utf8.last == UInt8(ascii: "*") else { return .literal(text) }
+        return .prefixed(String(decoding: text.utf8.dropLast(), as: UTF8.self))
+    }
+
+    static func say(_ warnings: [String], in session: Session) {
+        for warning in warnings { session.console.say("warning: " + Listing.printable(warning)) }
     }
 
     static func operation(_ word: String) throws(Fault) -> Operation {

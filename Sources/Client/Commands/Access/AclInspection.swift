@@ -25,8 +25,8 @@ struct AclListCommand: Verb {
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
-        let (all, mode) = try await connection.withClient(in: session) { client in
-            try await client.listAccessRules(RuleFilter(principal: principal))
+        let (all, mode, warnings) = try await connection.withClient(in: session) { client in
+            try await client.reviewAccessRules(RuleFilter(principal: principal))
         }
         let filters = resources.named.map {
             RuleFilter(kind: $0.kind, name: $0.name, nameMatch: .match)
@@ -36,6 +36,7 @@ struct AclListCommand: Verb {
         }
         try await session.output.write(
             Listing(rules.map(AclText.fields)).text(as: output.format))
+        AclText.say(warnings, in: session)
         if mode != .enforce { session.console.say("the rules' mode is \(mode.word)") }
     }
 }
@@ -68,12 +69,17 @@ struct AclRemoveCommand: Verb {
         if let operation { filter.operation = try AclText.operation(operation) }
         let resources = resources.patterns
         guard !resources.isEmpty else { return [filter] }
-        return resources.map { kind, pattern in
+        return resources.flatMap { kind, pattern -> [RuleFilter] in
             var filter = filter
             filter.kind = kind
             filter.name = pattern.name
             filter.nameMatch = pattern.isPrefix ? .prefixed : .literal
-            return filter
+            guard kind == .topic, pattern.isPrefix else { return [filter] }
+            // A stored literal name that ends with * matches no topic, and is listed like a prefix.
+            var literal = filter
+            literal.name = AclText.name(pattern)
+            literal.nameMatch = .literal
+            return [filter, literal]
         }
     }
 
@@ -97,7 +103,7 @@ struct AclCheckCommand: Verb {
         discussion: examples(
             "cordwood acl check bob write --topic orders",
             "cordwood acl check bob read --topic orders --group billing --from 10.1.2.3",
-            "Administrators are asked no rules, so this says nothing about them."))
+            "No rules apply to administrators; a warning says if auth.admins has the name."))
 
     @Argument(help: "The user or certificate.")
     var principal: String
@@ -124,22 +130,24 @@ struct AclCheckCommand: Verb {
 
     func perform(in session: Session) async throws {
         let operation = try AclText.operation(operation)
-        let (rows, mode) = try await connection.withClient(in: session) { client in
+        let (rows, mode, warnings) = try await connection.withClient(in: session) { client in
             var rows: [[Listing.Field]] = []
             var mode = AccessRules.Mode.off
+            var warnings: [String] = []
             for resource in resources.named {
-                let answer = try await client.checkAccess(
+                let answer = try await client.explainAccess(
                     of: principal, operation, on: resource, from: from)
-                mode = answer.mode
+                (mode, warnings) = (answer.mode, answer.warnings)
                 rows.append([
                     .text("resource", resource.kind.kafkaName), .text("name", resource.name),
                     .flag("allowed", answer.isAllowed),
                     .text("rule", answer.rule.map(AclText.line) ?? "no rule allows it"),
                 ])
             }
-            return (rows, mode)
+            return (rows, mode, warnings)
         }
         try await session.output.write(Listing(rows).text(as: output.format))
+        AclText.say(warnings, in: session)
         if mode != .enforce {
             session.console.say("the rules' mode is \(mode.word), so everything is allowed")
         }

@@ -129,7 +129,15 @@ struct QuotaRemoveCommand: Verb {
 
     func perform(in session: Session) async throws {
         try await connection.withClient(in: session) { client in
-            var quotas = try await client.listQuotas().filter { $0.subject == clients.subject }
+            let all = try await client.listQuotas()
+            var subject = clients.subject
+            // The server stores a user without the prefix `User:`.
+            if !all.contains(where: { $0.subject == subject }) {
+                subject.user = subject.user.map {
+                    $0.removingBytes(prefix: Principal.typePrefix) ?? $0
+                }
+            }
+            var quotas = all.filter { $0.subject == subject }
             guard !quotas.isEmpty else {
                 throw Fault(
                     .invalidArgument, "there is no quota of \(clients.text)",

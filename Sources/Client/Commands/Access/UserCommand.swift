@@ -42,7 +42,8 @@ struct UserAddCommand: Verb {
     func perform(in session: Session) async throws {
         let credentials = try await password.credentials(in: session)
         try await connection.withClient(in: session) { client in
-            guard try await !client.listUsers().contains(where: { $0.name == name }) else {
+            guard try await !client.listUsers().contains(where: { $0.name.isIdentical(to: name) })
+            else {
                 throw Fault(
                     .invalidArgument, "there is a user \(Listing.printable(name)) already",
                     hint: "cordwood user passwd changes the password.")
@@ -71,7 +72,8 @@ struct UserPasswdCommand: Verb {
     func perform(in session: Session) async throws {
         let credentials = try await password.credentials(in: session)
         try await connection.withClient(in: session) { client in
-            guard try await client.listUsers().contains(where: { $0.name == name }) else {
+            guard try await client.listUsers().contains(where: { $0.name.isIdentical(to: name) })
+            else {
                 throw Fault(.userNotFound, "there is no user \(Listing.printable(name))")
             }
             try await client.setCredentials(credentials, ofUser: name)

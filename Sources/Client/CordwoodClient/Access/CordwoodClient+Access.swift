@@ -11,15 +11,28 @@ extension CordwoodClient {
     public func listAccessRules(
         _ filter: RuleFilter = RuleFilter()
     ) async throws(CordwoodError) -> (rules: [AccessRule], mode: AccessRules.Mode) {
+        let (rules, mode, _) = try await reviewAccessRules(filter)
+        return (rules, mode)
+    }
+
+    /// Lists access rules like ``listAccessRules(_:)``, with the server's warnings about them, such as
+    /// a DENY rule that never matches.
+    public func reviewAccessRules(
+        _ filter: RuleFilter = RuleFilter()
+    ) async throws(CordwoodError) -> (
+        rules: [AccessRule], mode: AccessRules.Mode, warnings: [String]
+    ) {
         var request = Cordwood_V1_ListAccessRulesRequest()
         request.filter = .init(filter)
         let answer = try await servers.read { server, options in
             try await server.access.listAccessRules(request, options: options)
         }
-        return (try answer.rules.map(Self.rule), try Self.mode(answer.mode))
+        return (try answer.rules.map(Self.rule), try Self.mode(answer.mode), answer.warnings)
     }
 
     /// Adds access rules; those that exist already are no error.
+    ///
+    /// - Throws: ``CordwoodError/Code/invalidArgument`` for a DENY rule that would never match.
     public func addAccessRules(_ rules: [AccessRule]) async throws(CordwoodError) {
         var request = Cordwood_V1_AddAccessRulesRequest()
         request.rules = rules.map(Cordwood_V1_AccessRule.init)
@@ -51,6 +64,17 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> (
         isAllowed: Bool, rule: AccessRule?, mode: AccessRules.Mode
     ) {
+        let answer = try await explainAccess(of: principal, operation, on: resource, from: host)
+        return (answer.isAllowed, answer.rule, answer.mode)
+    }
+
+    /// Answers like ``checkAccess(of:_:on:from:)``, with the reasons why a real request may get another
+    /// answer, such as an entry in `auth.admins`.
+    public func explainAccess(
+        of principal: String, _ operation: Operation, on resource: Resource, from host: String = ""
+    ) async throws(CordwoodError) -> (
+        isAllowed: Bool, rule: AccessRule?, mode: AccessRules.Mode, warnings: [String]
+    ) {
         var request = Cordwood_V1_CheckAccessRequest()
         request.principal = principal
         request.operation = operation.kafkaName
@@ -62,7 +86,7 @@ extension CordwoodClient {
         }
         return (
             answer.allowed, answer.hasRule ? try Self.rule(answer.rule) : nil,
-            try Self.mode(answer.mode)
+            try Self.mode(answer.mode), answer.warnings
         )
     }
 
