@@ -173,7 +173,9 @@ public struct AuditChange: Sendable {
         list(topics.map { $0.partitions.isEmpty ? $0.name : "\($0.name) \($0.partitions)" })
     }
 
-    /// The settings by name. The value of an unknown one is hidden, since it could be a secret.
+    /// The settings by name.
+    ///
+    /// The value of an unknown one is hidden, since it could be a secret.
     private static func fields(of settings: [String: String]) -> [(String, String?)] {
         let known = TopicSettings.names + TopicSettings.facts.map(\.name) + ["replicas"]
         return settings.sorted { $0.key < $1.key }.map {

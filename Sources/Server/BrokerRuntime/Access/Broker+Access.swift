@@ -39,7 +39,9 @@ extension Broker {
         warnOfDenyRules(in: rules.rules, since: previous.rules)
     }
 
-    /// Logs the problems of DENY rules that are new to this server. Both lists are sorted.
+    /// Logs the problems of DENY rules that are new to this server.
+    ///
+    /// Both lists are sorted.
     private func warnOfDenyRules(in rules: [AccessRule], since previous: [AccessRule]) {
         let added = rules.filter { rule in
             guard rule.effect == .deny else { return false }

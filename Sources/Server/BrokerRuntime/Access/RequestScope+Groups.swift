@@ -57,7 +57,9 @@ extension RequestScope {
         try await broker.groups.listGroups().filter { sees($0.id) }
     }
 
-    /// Whether a list may name a group. DESCRIBE on the cluster lists all groups that no rule denies.
+    /// Whether a list may name a group.
+    ///
+    /// DESCRIBE on the cluster lists all groups that no rule denies.
     private func sees(_ id: String) -> Bool {
         let (rules, group) = (broker.accessRules, Resource(.group, id))
         guard rules.mode == .enforce else { return true }
