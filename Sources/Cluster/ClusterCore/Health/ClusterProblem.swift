@@ -46,6 +46,8 @@ public struct ClusterProblem: Sendable, Equatable {
         case noSeeds = "no-seeds"
         /// Clients may connect to a server without TLS.
         case plaintext = "plaintext"
+        /// A port accepts unauthenticated clients while another one requires authentication.
+        case unauthenticatedPort = "unauthenticated-port"
     }
 
     public var kind: Kind

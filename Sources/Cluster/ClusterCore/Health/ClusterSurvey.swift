@@ -54,6 +54,7 @@ public struct ClusterSurvey: Sendable, Equatable {
         judgeNewcomers(&health)
         judgeClocks(&health)
         judgeRuleFiles(&health)
+        judgeClientPorts(&health)
         health.problems += TopicSettingsReview(of: self).problems
         health.problems =
             health.problems.filter { !$0.isWarning } + health.problems.filter(\.isWarning)

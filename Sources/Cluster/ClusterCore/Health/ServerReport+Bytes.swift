@@ -20,6 +20,7 @@ internal import Bytes
 ///      …  1 clients without TLS: 0 refused, 1 tls.mode is optional, 2 taken from other machines
 ///      …  list of bytes: SHA-256 of the public key in the server's certificate, or empty
 ///      …  list of bytes: SHA-256 of the files with its own access rules, or empty
+///      …  list of client ports: text name, u8 1 if it requires authentication
 ///      …  settings: the topic defaults of its configuration
 /// ```
 ///
@@ -60,6 +61,10 @@ extension ServerReport {
         bytes.append(plaintext.rawValue)
         bytes.appendList(key) { $1.append($0) }
         bytes.appendList(ruleFiles ?? []) { $1.append($0) }
+        bytes.appendList(clientPorts) { port, bytes in
+            bytes.appendText(port.name.shortened)
+            bytes.append(port.requiresAuthentication ? 1 : 0)
+        }
         bytes.appendSettings(topicDefaults ?? [])
         return bytes
     }
@@ -102,6 +107,7 @@ extension ServerReport {
                 reader.isAtEnd ? .refused : Plaintext(rawValue: try reader.integer()) ?? .refused
             key = reader.isAtEnd ? [] : try reader.bytes()
             ruleFiles = reader.isAtEnd ? nil : try reader.bytes()
+            clientPorts = reader.isAtEnd ? [] : try reader.clientPorts()
             let defaults = reader.isAtEnd ? [] : try reader.settings()
             topicDefaults = defaults.isEmpty ? nil : defaults
         } catch {
@@ -112,6 +118,13 @@ extension ServerReport {
 
 extension EventReader {
     fileprivate mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
+
+    fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {
+        try list { reader throws(Malformed) in
+            ServerReport.ClientPort(
+                name: try reader.text(), requiresAuthentication: try reader.flag())
+        }
+    }
 
     fileprivate mutating func bytes() throws(Malformed) -> [UInt8] {
         try list { reader throws(Malformed) in try reader.integer() }

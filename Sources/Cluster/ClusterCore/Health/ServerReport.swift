@@ -21,6 +21,20 @@ public struct ServerReport: Sendable, Equatable {
         case open = 2
     }
 
+    /// A port on which the server accepts clients.
+    public struct ClientPort: Sendable, Equatable {
+        /// The name for messages, such as `gRPC`.
+        public var name: String
+        /// Whether clients must present a certificate or a password.
+        public var requiresAuthentication: Bool
+
+        /// A port with these values.
+        public init(name: String, requiresAuthentication: Bool) {
+            self.name = name
+            self.requiresAuthentication = requiresAuthentication
+        }
+    }
+
     /// A partition that the server leads, and its other replicas.
     public struct Leadership: Sendable, Equatable {
         public var topic: TopicID
@@ -105,6 +119,8 @@ public struct ServerReport: Sendable, Equatable {
     /// SHA-256 of the files with the server's own access rules; empty without such files, `nil` from
     /// an earlier release.
     public var ruleFiles: [UInt8]?
+    /// The ports for clients; empty from an earlier release.
+    public var clientPorts: [ClientPort]
     /// The ``TopicDefaults/entries`` of the server's configuration; `nil` from an earlier release.
     public var topicDefaults: [TopicOverride]?
 
@@ -116,7 +132,8 @@ public struct ServerReport: Sendable, Equatable {
         time: Int64, disk: Disk = .hasRoom, freeBytes: UInt64 = 0, totalBytes: UInt64 = 0,
         lacksSeeds: Bool = false, gossipTrouble: String = "", leaderships: [Leadership] = [],
         failures: [Failure] = [], refusals: [Refusal] = [], oldCopies: [UInt32] = [],
-        plaintext: Plaintext = .refused, key: [UInt8] = [], ruleFiles: [UInt8]? = nil
+        plaintext: Plaintext = .refused, key: [UInt8] = [], ruleFiles: [UInt8]? = nil,
+        clientPorts: [ClientPort] = []
     ) {
         self.time = time
         self.disk = disk
@@ -131,5 +148,6 @@ public struct ServerReport: Sendable, Equatable {
         self.plaintext = plaintext
         self.key = key
         self.ruleFiles = ruleFiles
+        self.clientPorts = clientPorts
     }
 }

@@ -377,6 +377,26 @@ struct ClusterSurveyTests {
         #expect(survey.health.problems[0].message.contains("tls.mode is optional"))
     }
 
+    @Test("warns of ports without authentication if a port of any server requires it")
+    func clientPorts() {
+        func ports(grpc: Bool, kafka: Bool) -> [ServerReport.ClientPort] {
+            [
+                .init(name: "gRPC", requiresAuthentication: grpc),
+                .init(name: "Kafka", requiresAuthentication: kafka),
+            ]
+        }
+        var survey = survey()
+        // Server 1 runs an earlier release.
+        survey.answers[2]?.report.clientPorts = ports(grpc: false, kafka: false)
+        #expect(survey.health.problems.isEmpty)
+        survey.answers[3]?.report.clientPorts = ports(grpc: true, kafka: true)
+        #expect(kinds(survey) == [.unauthenticatedPort] && survey.health.isHealthy)
+        #expect(survey.health.problems[0].servers == [2])
+        #expect(survey.health.problems[0].message.contains("on its gRPC, Kafka ports"))
+        survey.answers[2]?.report.clientPorts = ports(grpc: true, kafka: true)
+        #expect(survey.health.problems.isEmpty)
+    }
+
     @Test("names the servers whose files with access rules differ from most others")
     func ruleFiles() {
         var survey = survey()

@@ -14,7 +14,8 @@ struct ServerReportTests {
         ],
         failures: [.init(topic: TopicID(high: 10, low: 11), partition: 12, reason: "b")],
         refusals: [.init(name: "c", reason: "d")], oldCopies: [13], plaintext: .open,
-        key: [14, 15], ruleFiles: [16])
+        key: [14, 15], ruleFiles: [16],
+        clientPorts: [.init(name: "e", requiresAuthentication: true)])
 
     private static let golden = """
         01 0000000000000001 01 0000000000000002 0000000000000003 01 0001 61
@@ -23,9 +24,10 @@ struct ServerReportTests {
         00000001 000000000000000a 000000000000000b 0000000c 0001 62
         00000001 0001 63 0001 64
         00000001 0000000d 02 00000002 0e0f 00000001 10
+        00000001 0001 65 01
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [5, 11, 12, 20]
+    private static let laterCounts = [8, 13, 19, 20, 28]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -57,14 +59,16 @@ struct ServerReportTests {
     @Test("may come from an earlier release")
     func earlier() {
         var earlier = report
+        earlier.clientPorts = []
+        #expect(ServerReport(Array(report.encoded.dropLast(8))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(5))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(13))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(11))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(19))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(12))) == earlier)
-        earlier.oldCopies = []
         #expect(ServerReport(Array(report.encoded.dropLast(20))) == earlier)
+        earlier.oldCopies = []
+        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
     }
 
     @Test("shortens texts that are longer than a report allows")
