@@ -8,15 +8,16 @@ internal import SwiftProtobuf
 enum RequestFields {
     /// Parses the part of an address after `?`; a field may be there several times.
     static func parse(query: String) -> [(name: String, value: String)] {
-        query.split(separator: "&").map { part in
-            let name = part.prefix { $0 != "=" }
+        query.utf8.split(separator: UInt8(ascii: "&")).map { part in
+            let name = part.prefix { $0 != UInt8(ascii: "=") }
             return (decode(name), decode(part.dropFirst(name.count + 1)))
         }
     }
 
     /// Decodes `%2F` and `+`; anything else stays.
-    private static func decode(_ text: Substring) -> String {
-        decodePath(text.replacing("+", with: " "))
+    private static func decode(_ bytes: some Sequence<UInt8>) -> String {
+        let spaced = bytes.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
+        return decodePath(String(decoding: spaced, as: UTF8.self))
     }
 
     /// Decodes `%2F`; anything else stays.
