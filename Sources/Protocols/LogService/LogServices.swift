@@ -13,10 +13,22 @@ public struct LogServices: Sendable {
     public let services: [any RegistrableRPCService]
     /// Ends the streams before the server stops.
     public let drain: ServiceDrain
-    /// Watches the calls; to be registered with the services.
+    /// Authenticate and watch the calls; to be registered with the services.
     public let interceptors: [any ServerInterceptor]
+    /// The interceptors for the in-process transport, whose callers are authenticated already.
+    public let inProcessInterceptors: [any ServerInterceptor]
     /// The callers behind the connections, which the server's transport adds.
     public let callers: CallerTable
+
+    /// The methods of all services but health and reflection.
+    static let methods =
+        Log_V1_Log.Method.descriptors + Cordwood_V1_LogService.Method.descriptors
+        + Cordwood_V1_ProducerService.Method.descriptors
+        + Cordwood_V1_TopicService.Method.descriptors + Cordwood_V1_GroupService.Method.descriptors
+        + Cordwood_V1_ClusterService.Method.descriptors
+        + Cordwood_V1_MemberService.Method.descriptors
+        + Cordwood_V1_AccessService.Method.descriptors
+        + Cordwood_V1_TelemetryService.Method.descriptors
 
     /// Creates the services for a broker.
     ///
@@ -29,10 +41,12 @@ public struct LogServices: Sendable {
     ///   - servers: The members of the cluster.
     ///   - gossip: The gossip of this server.
     ///   - security: TLS of the calls that are passed on to other servers; `nil` for none.
+    ///   - login: Checks the passwords of calls; `nil` to ignore them.
     ///   - clock: The time for records without a timestamp, and for offsets a duration ago.
     public static func make(
         broker: Broker, settings: LogServiceSettings, servers: ServerRegistry,
-        gossip: any ServerGossip, security: RelaySecurity? = nil, clock: BrokerClock = .system
+        gossip: any ServerGossip, security: RelaySecurity? = nil, login: PasswordLogin? = nil,
+        clock: BrokerClock = .system
     ) -> LogServices {
         let connections = ServerConnections(security)
         let drain = ServiceDrain { connections.close() }
@@ -50,6 +64,7 @@ public struct LogServices: Sendable {
         let health = ServiceDescriptor.grpc_health_v1_Health
         let index = DescriptorIndex(
             services: (served + [health]).map(\.fullyQualifiedService) + ReflectionService.names)
+        let streams = StreamInterceptor(serviceContext: serviceContext)
         return LogServices(
             services: [
                 BookLogService(serviceContext),
@@ -79,7 +94,13 @@ public struct LogServices: Sendable {
                     try serviceContext.scope(of: metadata, context).requirePrincipal()
                 },
             ],
-            drain: drain, interceptors: [RequestInterceptor(serviceContext: serviceContext)],
+            drain: drain,
+            interceptors: [
+                AuthenticationInterceptor(
+                    broker: guarded, callers: callers, login: login,
+                    isRequired: settings.requiresAuthentication),
+                RequestInterceptor(serviceContext: serviceContext), streams,
+            ], inProcessInterceptors: [InProcessInterceptor(callers: callers), streams],
             callers: callers)
     }
 }

@@ -23,8 +23,12 @@ public struct AdminParts: Sendable {
     public var tls: TLSPort?
     /// Adds handlers that count and limit connections.
     public var prepare: @Sendable (any Channel) throws -> Void
-    /// Checks the password of a user.
-    public var isPassword: @Sendable (_ password: String, _ user: String) async -> Bool
+    /// Checks passwords.
+    public var login: PasswordLogin
+    /// Whether the API requires a certificate or a password, which may change at a reload.
+    public var requiresAuthentication: @Sendable () -> Bool
+    /// Whether the metrics require one as well, unless they are public.
+    public var areMetricsProtected: Bool
     /// Adds the server's metrics to a page.
     public var addMetrics: @Sendable (inout MetricPage) async -> Void
     /// The reasons why the server takes no requests; empty when it is ready.
@@ -48,7 +52,8 @@ public struct AdminParts: Sendable {
         host: String, port: Int, isOwnName: @escaping @Sendable (String) -> Bool,
         areMetricsPublic: Bool, broker: GuardedBroker, services: ServiceCalls, tls: TLSPort?,
         prepare: @escaping @Sendable (any Channel) throws -> Void,
-        isPassword: @escaping @Sendable (_ password: String, _ user: String) async -> Bool,
+        login: PasswordLogin, requiresAuthentication: @escaping @Sendable () -> Bool,
+        areMetricsProtected: Bool,
         addMetrics: @escaping @Sendable (inout MetricPage) async -> Void,
         obstacles: @escaping @Sendable () async -> [Obstacle]
     ) {
@@ -60,7 +65,9 @@ public struct AdminParts: Sendable {
         self.services = services
         self.tls = tls
         self.prepare = prepare
-        self.isPassword = isPassword
+        self.login = login
+        self.requiresAuthentication = requiresAuthentication
+        self.areMetricsProtected = areMetricsProtected
         self.addMetrics = addMetrics
         self.obstacles = obstacles
     }
@@ -69,18 +76,20 @@ public struct AdminParts: Sendable {
 /// The gRPC services of this process, for a caller of another port.
 public struct ServiceCalls: Sendable {
     public typealias Client = GRPCClient<InProcessTransport.Client>
+    /// Waits until the client of a stream can take another message.
+    public typealias Pace = @Sendable () async -> Void
 
     let client: Client
-    private let add: @Sendable (Caller) -> Metadata
+    private let add: @Sendable (Caller, Pace?) -> Metadata
     private let remove: @Sendable (Metadata) -> Void
 
     /// Services behind a client.
     ///
     /// - Parameters:
     ///   - add: Makes the caller known to the services, and returns metadata that name it.
-    ///   - remove: Forgets the caller of such metadata.
+    ///   - remove: Forgets the caller of such metadata, and cancels its call.
     public init(
-        _ client: Client, add: @escaping @Sendable (Caller) -> Metadata,
+        _ client: Client, add: @escaping @Sendable (Caller, Pace?) -> Metadata,
         remove: @escaping @Sendable (Metadata) -> Void
     ) {
         self.client = client
@@ -88,11 +97,11 @@ public struct ServiceCalls: Sendable {
         self.remove = remove
     }
 
-    /// Makes calls for a caller.
+    /// Makes one call for a caller.
     func withCaller<Value>(
-        _ caller: Caller, _ body: (Metadata) async throws -> Value
+        _ caller: Caller, pace: Pace? = nil, _ body: (Metadata) async throws -> Value
     ) async throws -> Value {
-        let metadata = add(caller)
+        let metadata = add(caller, pace)
         defer { remove(metadata) }
         return try await body(metadata)
     }

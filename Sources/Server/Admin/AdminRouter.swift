@@ -16,8 +16,8 @@ enum AdminRouter {
         router.add(middleware: PortGuard(isOwnName: parts.isOwnName))
         router.add(middleware: RequestMeter(requests: parts.broker.requests))
         router.add(
-            middleware: Identity(
-                tls: parts.tls, meters: parts.broker.meters, isPassword: parts.isPassword))
+            middleware: Identity(hasTLS: parts.tls != nil, broker: parts.broker, login: parts.login)
+        )
         addProbes(to: router, parts)
         addMetrics(to: router, parts)
         addConsole(to: router)
@@ -34,6 +34,7 @@ enum AdminRouter {
             let obstacles = await parts.obstacles()
             var text = obstacles.first?.word ?? "ok"
             if request.uri.query == "verbose" {
+                if parts.requiresAuthentication() { try context.requireAuthentication() }
                 try parts.broker.scope(of: context.caller, request: "readyz").require(
                     .describe, on: .cluster)
                 text =
@@ -53,7 +54,10 @@ enum AdminRouter {
     private static func addMetrics(to router: Router<AdminContext>, _ parts: AdminParts) {
         router.get("/metrics") { request, context in
             let scope = parts.broker.scope(of: context.caller, request: "metrics")
-            if !parts.areMetricsPublic { try scope.require(.describe, on: .cluster) }
+            if !parts.areMetricsPublic {
+                if parts.areMetricsProtected { try context.requireAuthentication() }
+                try scope.require(.describe, on: .cluster)
+            }
             let accept = request.headers[.accept] ?? ""
             let format: MetricPage.Format =
                 accept.contains("application/openmetrics-text") ? .openMetrics : .text
@@ -89,6 +93,7 @@ enum AdminRouter {
 
     private static func addAPI(to router: Router<AdminContext>, _ parts: AdminParts) {
         let api = router.group("/api/v1")
+            .add(middleware: AuthenticationGate(isRequired: parts.requiresAuthentication))
         let services = parts.services
         for route in Route.all {
             api.on(RouterPath(route.path), method: route.method) { request, context in

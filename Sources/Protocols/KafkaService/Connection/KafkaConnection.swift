@@ -61,9 +61,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     /// Whether the connection uses TLS.
     private var isEncrypted = false
     /// Whether nobody on the network can read what the client sends.
-    var isPrivate: Bool {
-        isEncrypted || clientHost.hasPrefix("127.") || clientHost == "::1"
-    }
+    var isPrivate: Bool { isEncrypted || caller.isOnThisMachine }
     /// Responses that are written piece by piece, only with TLS.
     private var pieces = PieceQueue()
     /// Whether the next piece waits for its turn on the event loop.
@@ -364,7 +362,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     private func begin(_ frame: ByteBuffer) {
-        guard let context else { return }
+        guard let context, !closeIfUserIsRemoved() else { return }
         lastActivity = registry.seconds
         hasAsked = true
         nextID += 1
@@ -415,6 +413,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     func complete(_ id: UInt64, _ answer: AnswerBytes) {
         guard !isClosing, let place = underWay.firstIndex(where: { $0.id == id }) else { return }
         precondition(underWay[place].answer == nil, "a request is answered once")
+        // A fetch may have waited for records since before the removal.
+        if underWay[place].key == .fetch, closeIfUserIsRemoved() { return }
         underWay[place].answer = answer
         underWay[place].expire = nil
         if let key = underWay[place].key {
@@ -566,6 +566,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     /// Checks the deadlines; called once a second.
     func tick() {
+        if closeIfUserIsRemoved() { return }
         if !isDraining, handlers.broker.hasEnded(caller) {
             logger.info(
                 "closed a Kafka connection whose certificate has expired",

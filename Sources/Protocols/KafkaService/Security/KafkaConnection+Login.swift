@@ -103,6 +103,7 @@ extension KafkaConnection {
 
     private func refuseLogin(of user: String?, _ failure: SaslFailure, _ reply: LoginReply) {
         handlers.broker.meters.countLoginFailure(of: "kafka")
+        handlers.broker.auditFailedLogin(of: user, from: clientHost, request: "KafkaLogin")
         var reason = "\(failure)"
         if let user, failure == .wrongPassword,
             handlers.credential(of: user, login.mechanism.credential) == nil
@@ -118,12 +119,18 @@ extension KafkaConnection {
         if login.isLate(at: now, secondsMax: settings.requestTimeMax / 1000) {
             return "the client has not logged in within \(settings.requestTimeMax) ms"
         }
-        if let identity = login.identity,
-            handlers.credential(of: identity.user, identity.mechanism.credential) == nil
-        {
-            return "the user \(identity.user) was removed"
-        }
         return nil
+    }
+
+    /// Closes the connection if its user has been removed.
+    ///
+    /// - Returns: Whether it has been.
+    func closeIfUserIsRemoved() -> Bool {
+        guard let identity = login.identity,
+            handlers.credential(of: identity.user, identity.mechanism.credential) == nil
+        else { return false }
+        close(because: "the user \(identity.user) was removed")
+        return true
     }
 
     /// Random characters, of which a client cannot foresee any.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import AccessCore
 internal import KafkaProtocol
 internal import Sasl
 
@@ -26,6 +27,11 @@ struct Login {
     struct Identity: Equatable {
         var user: String
         var mechanism: SaslMechanism
+
+        /// Compares names by their bytes: two spellings of one Unicode character are two users.
+        static func == (left: Self, right: Self) -> Bool {
+            left.user.isIdentical(to: right.user) && left.mechanism == right.mechanism
+        }
     }
 
     /// The limit for requests before the login, in bytes: Kafka's default.

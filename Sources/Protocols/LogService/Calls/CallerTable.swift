@@ -18,10 +18,20 @@ public final class CallerTable: Sendable {
     /// The metadata key of a connection's number.
     public static let key = "cordwood-connection"
 
-    private struct Connection {
+    /// A connection of the transport, or a single call that has a caller of its own.
+    struct Connection: Sendable {
         var caller: Caller
         /// Whether another server of the cluster is behind the connection, which names its callers.
-        var isServer: Bool
+        var isServer = false
+        var isEncrypted = false
+        /// The connection in the list of clients.
+        var client: ConnectedClient?
+        /// The latest successful login, which clients repeat with every call.
+        var login: (header: String, caller: Caller)?
+        /// Waits until an in-process client has taken a message of a stream.
+        var pace: (@Sendable () async -> Void)?
+        /// Cancels the call of an in-process client.
+        var cancellation: ServerContext.RPCCancellationHandle?
     }
 
     private struct State {
@@ -35,19 +45,50 @@ public final class CallerTable: Sendable {
 
     /// Adds the caller behind a new connection, and returns the connection's number.
     ///
-    /// - Parameter isServer: Whether the connection has proven to be one of another server of the
-    ///   cluster. Such a server says for whom it calls.
-    public func add(_ caller: Caller, isServer: Bool = false) -> UInt64 {
+    /// - Parameters:
+    ///   - isServer: Whether the connection has proven to be one of another server of the cluster.
+    ///     Such a server says for whom it calls.
+    ///   - isEncrypted: Whether the connection uses TLS.
+    ///   - client: The connection in the list of clients, which is told of logins.
+    public func add(
+        _ caller: Caller, isServer: Bool = false, isEncrypted: Bool = false,
+        client: ConnectedClient? = nil
+    ) -> UInt64 {
+        add(
+            Connection(caller: caller, isServer: isServer, isEncrypted: isEncrypted, client: client)
+        )
+    }
+
+    /// Adds the caller of one call over the in-process transport, which ``remove(_:)`` cancels.
+    ///
+    /// - Parameter pace: Waits until the client has taken a message; `nil` for a unary call.
+    public func add(inProcess caller: Caller, pace: (@Sendable () async -> Void)?) -> UInt64 {
+        add(Connection(caller: caller, pace: pace))
+    }
+
+    func add(_ connection: Connection) -> UInt64 {
         state.withLock { state in
             state.lastNumber += 1
-            state.connections[state.lastNumber] = Connection(caller: caller, isServer: isServer)
+            state.connections[state.lastNumber] = connection
             return state.lastNumber
         }
     }
 
     /// Removes a connection that has closed.
     public func remove(_ number: UInt64) {
-        state.withLock { _ = $0.connections.removeValue(forKey: number) }
+        state.withLock { $0.connections.removeValue(forKey: number) }?.cancellation?.cancel()
+    }
+
+    /// Changes the connection of a call, and returns it; `nil` if it has closed.
+    @discardableResult
+    func update(_ metadata: Metadata, _ change: (inout Connection) -> Void) -> Connection? {
+        guard let number = Self.number(in: metadata) else { return nil }
+        return state.withLock { state in
+            guard var connection = state.connections[number] else { return nil }
+            change(&connection)
+            state.connections[number] = connection
+            return connection
+        }
     }
 
     /// Whether a call comes from another server of the cluster.
@@ -55,9 +96,13 @@ public final class CallerTable: Sendable {
         connection(of: metadata)?.isServer ?? false
     }
 
-    private func connection(of metadata: Metadata) -> Connection? {
-        let number = metadata[stringValues: Self.key].first { _ in true }.flatMap { UInt64($0) }
-        return number.flatMap { number in state.withLock { $0.connections[number] } }
+    /// The connection of a call; `nil` if it has closed.
+    func connection(of metadata: Metadata) -> Connection? {
+        Self.number(in: metadata).flatMap { number in state.withLock { $0.connections[number] } }
+    }
+
+    private static func number(in metadata: Metadata) -> UInt64? {
+        metadata[stringValues: key].first { _ in true }.flatMap { UInt64($0) }
     }
 
     /// The caller of a call; one without a name if the transport has added none.

@@ -18,7 +18,7 @@ extension LogServices {
         because problem: @escaping @Sendable () -> ClusterProblem
     ) -> LogServices {
         let drain = ServiceDrain()
-        let served = WaitingService.descriptors.map(\.service.fullyQualifiedService)
+        let served = methods.map(\.service.fullyQualifiedService)
         return LogServices(
             services: [
                 WaitingService(problem: problem),
@@ -27,7 +27,7 @@ extension LogServices {
                     checkInterval: LogServiceSettings().healthCheckInterval,
                     isServing: { _ in false }),
             ],
-            drain: drain, interceptors: [], callers: CallerTable())
+            drain: drain, interceptors: [], inProcessInterceptors: [], callers: CallerTable())
     }
 }
 
@@ -35,18 +35,9 @@ extension LogServices {
 private struct WaitingService: RegistrableRPCService {
     let problem: @Sendable () -> ClusterProblem
 
-    static let descriptors =
-        Log_V1_Log.Method.descriptors + Cordwood_V1_LogService.Method.descriptors
-        + Cordwood_V1_ProducerService.Method.descriptors
-        + Cordwood_V1_TopicService.Method.descriptors + Cordwood_V1_GroupService.Method.descriptors
-        + Cordwood_V1_ClusterService.Method.descriptors
-        + Cordwood_V1_MemberService.Method.descriptors
-        + Cordwood_V1_AccessService.Method.descriptors
-        + Cordwood_V1_TelemetryService.Method.descriptors
-
     func registerMethods<Transport: ServerTransport>(with router: inout RPCRouter<Transport>) {
         let status = Cordwood_V1_ClusterService.Method.GetClusterStatus.descriptor
-        for method in Self.descriptors where method != status {
+        for method in LogServices.methods where method != status {
             router.registerHandler(
                 forMethod: method,
                 deserializer: ProtobufDeserializer<Google_Protobuf_Empty>(),

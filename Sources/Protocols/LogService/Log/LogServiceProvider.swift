@@ -79,15 +79,23 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
             if parts.count == 1, let leader = parts[0].leader {
                 return serviceContext.relay.passStream(request, context, in: scope, to: leader)
             }
+            let topics = Set(message.positions.map(\.partition.topic))
             return StreamingServerResponse { writer in
                 let consumption = Consumption(
                     writer: writer, isFollowing: message.follow, isEncoded: message.encoded,
                     bytesMax: bytesMax, scope: scope, usage: broker.usage)
                 try await withStatus {
                     try await lifetime.run {
-                        guard parts.count > 1 else { return try await consumption.run(positions) }
-                        let call = PassedCall(context, request.metadata, of: scope.caller)
-                        try await consumption.run(parts, of: message, call, serviceContext.relay)
+                        try await withPeriodicCheck {
+                            for topic in topics {
+                                try scope.requireStill(.read, on: Resource(.topic, topic))
+                            }
+                        } during: {
+                            if parts.count <= 1 { return try await consumption.run(positions) }
+                            let call = PassedCall(context, request.metadata, of: scope.caller)
+                            try await consumption.run(
+                                parts, of: message, call, serviceContext.relay)
+                        }
                     }
                 }
                 return [:]

@@ -15,6 +15,13 @@ struct ReflectionService: RegistrableRPCService {
         "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection",
     ]
 
+    /// The method of each version.
+    static let methods = names.map {
+        MethodDescriptor(
+            fullyQualifiedService: $0, method: "ServerReflectionInfo", type: .bidirectionalStreaming
+        )
+    }
+
     private let index: DescriptorIndex
     private let admit: @Sendable (Metadata, ServerContext) throws(Fault) -> Void
 
@@ -30,11 +37,9 @@ struct ReflectionService: RegistrableRPCService {
     }
 
     func registerMethods<Transport: ServerTransport>(with router: inout RPCRouter<Transport>) {
-        for name in Self.names {
+        for method in Self.methods {
             router.registerHandler(
-                forMethod: MethodDescriptor(
-                    fullyQualifiedService: name, method: "ServerReflectionInfo",
-                    type: .bidirectionalStreaming),
+                forMethod: method,
                 deserializer: ProtobufDeserializer<Grpc_Reflection_V1_ServerReflectionRequest>(),
                 serializer: ProtobufSerializer<Grpc_Reflection_V1_ServerReflectionResponse>(),
                 handler: { request, context in

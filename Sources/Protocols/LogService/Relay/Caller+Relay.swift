@@ -10,11 +10,14 @@ internal import GRPCCore
 //     byte 1    length of the address
 //     bytes 2…  address, then the principal's name
 //
-// A server reads it only from connections of other servers. The server that the client has reached
-// ends its connection when the proof ends, and the passed-on calls with it.
+// A server reads it only from connections with the certificate of another server. On other connections
+// it redeems the call's ticket for these bytes. The server that the client has reached ends the call
+// when the proof ends.
 extension Caller {
     /// The metadata key of a passed-on caller.
     static let passedOnKey = "cordwood-caller-bin"
+    /// The metadata key of the ticket of a forwarded call.
+    static let ticketKey = "cordwood-ticket-bin"
 
     /// The bytes for the metadata of a call that is passed on.
     var passedOn: [UInt8] {

@@ -12,11 +12,13 @@ struct PassedCall: Sendable {
     let method: MethodDescriptor
     /// The client's metadata, with the mark of a call that is passed on, and its caller.
     let metadata: Metadata
+    let caller: Caller
     /// The client's deadline.
     private let deadline: ContinuousClock.Instant?
 
     init(_ context: ServerContext, _ metadata: Metadata, of caller: Caller) {
         method = context.descriptor
+        self.caller = caller
         deadline = metadata.timeout.map { ContinuousClock.now + $0 }
         var passed = metadata.withoutTransportKeys
         passed.replaceOrAddString(CallRoute.passed.rawValue, forKey: CallRoute.key)
@@ -38,10 +40,11 @@ struct PassedCall: Sendable {
 }
 
 extension Metadata {
-    /// The keys that each connection sets by itself.
+    /// The keys that each connection sets by itself, and the credentials for one server.
     private static let transportKeys: Set<String> = [
         "te", "content-type", "content-length", "grpc-timeout", "grpc-encoding",
-        "grpc-accept-encoding", "grpc-status", "grpc-message", CallerTable.key,
+        "grpc-accept-encoding", "grpc-status", "grpc-message", CallerTable.key, Caller.ticketKey,
+        AuthenticationInterceptor.passwordKey,
     ]
 
     /// The metadata that belongs to the call, and not to the connection that it came by.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import AccessCore
 internal import BrokerRuntime
 internal import Faults
 internal import GRPCCore
@@ -42,9 +43,9 @@ struct Relay: Sendable {
         // While this server stops, the other one may finish what it has begun.
         let lifetime = CallLifetime(drain: nil, metadata: request.metadata)
         return try await lifetime.run {
-            try await withClient(of: server) { client in
+            try await forward(call, to: server) { client, metadata in
                 try await client.unary(
-                    request: ClientRequest(message: request.message, metadata: call.metadata),
+                    request: ClientRequest(message: request.message, metadata: metadata),
                     descriptor: call.method, serializer: ProtobufSerializer<Request>(),
                     deserializer: ProtobufDeserializer<Response>(), options: call.options
                 ) { response in
@@ -92,14 +93,31 @@ struct Relay: Sendable {
         send: @escaping @Sendable (RPCWriter<Request>) async throws -> Void,
         _ take: @escaping @Sendable (Response) async throws -> Void
     ) async throws {
-        try await withClient(of: server) { client in
+        try await forward(call, to: server) { client, metadata in
             try await client.bidirectionalStreaming(
-                request: StreamingClientRequest(metadata: call.metadata, producer: send),
+                request: StreamingClientRequest(metadata: metadata, producer: send),
                 descriptor: call.method, serializer: ProtobufSerializer<Request>(),
                 deserializer: ProtobufDeserializer<Response>(), options: call.options
             ) { response in
                 for try await message in response.messages { try await take(message) }
             }
+        }
+    }
+
+    /// Makes a call to another server, with metadata by which that server can verify the caller.
+    private func forward<Value: Sendable>(
+        _ call: PassedCall, to server: ServerDescription,
+        _ body: @escaping @Sendable (ServerConnections.Client, Metadata) async throws -> Value
+    ) async throws -> Value {
+        // Without a name and without rules nothing depends on the caller, which saves a round trip.
+        if call.caller.principal.proof == .nothing, broker.scope(of: call.caller).accessMode == .off
+        {
+            return try await withClient(of: server) { try await body($0, call.metadata) }
+        }
+        return try await broker.withTicket(for: call.caller.passedOn, to: server.number) { ticket in
+            var metadata = call.metadata
+            metadata.addBinary(ticket, forKey: Caller.ticketKey)
+            return try await withClient(of: server) { [metadata] in try await body($0, metadata) }
         }
     }
 

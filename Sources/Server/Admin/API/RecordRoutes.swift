@@ -107,7 +107,7 @@ struct RecordRoutes: Sendable {
             of: context.parameter("topic"), only: try query.number("partition"), from: start,
             for: context.caller)
         let topic = context.parameter("topic")
-        let (services, caller) = (services, context.caller)
+        let (services, caller, channel) = (services, context.caller, context.channel)
         return Response(
             status: .ok,
             headers: [.contentType: "text/event-stream; charset=utf-8", .cacheControl: "no-store"],
@@ -135,6 +135,10 @@ struct RecordRoutes: Sendable {
                             try await Task.sleep(for: Self.pause)
                             await events.send(nil)
                         }
+                    }
+                    group.addTask {
+                        await AdminChannel.waitUntilClientLeaves(channel)
+                        events.finish()
                     }
                     defer { group.cancelAll() }
                     var offsets = offsets

@@ -77,7 +77,13 @@ extension ServiceCalls {
         _ method: MethodDescriptor, _ message: Input, for caller: Caller,
         _ take: @escaping @Sendable (Output) async throws -> Bool
     ) async throws {
-        try await withCaller(caller) { metadata in
+        // The service needs a credit for each message, and so is at most one ahead of `take`.
+        let (credits, grant) = AsyncStream<Void>.makeStream()
+        grant.yield()
+        grant.yield()
+        defer { grant.finish() }
+        let pace: Pace = { _ = await credits.first { _ in true } }
+        try await withCaller(caller, pace: pace) { metadata in
             try await client.serverStreaming(
                 request: ClientRequest(message: message, metadata: metadata), descriptor: method,
                 serializer: ProtobufSerializer<Input>(),
@@ -85,6 +91,7 @@ extension ServiceCalls {
             ) { response in
                 for try await message in response.messages {
                     guard try await take(message) else { return }
+                    grant.yield()
                 }
             }
         }

@@ -27,7 +27,8 @@ struct AdminChannel: ServerChildChannel {
         http = HTTP1Channel(
             responder: responder,
             configuration: HTTP1Channel.Configuration(
-                additionalChannelHandlers: [RequestDeadline()], idleTimeout: Self.idleTimeout,
+                additionalChannelHandlers: [RequestDeadline(), DepartureWatch()],
+                idleTimeout: Self.idleTimeout,
                 httpDecoderConfiguration: .init(
                     maxHeaderFieldSize: Self.headerBytesMax, maxHeaderListSize: Self.headerBytesMax,
                     maxHeaderFieldCount: 100)))
@@ -44,6 +45,49 @@ struct AdminChannel: ServerChildChannel {
 
     func handle(value: Value, logger: Logger) async {
         await http.handle(value: value, logger: logger)
+    }
+
+    /// Returns when the client of a connection has left, or the task is cancelled.
+    static func waitUntilClientLeaves(_ channel: any Channel) async {
+        let (departure, continuation) = AsyncStream<Never>.makeStream()
+        channel.eventLoop.execute {
+            // A closed connection has no handlers.
+            guard
+                let watch = try? channel.pipeline.syncOperations.handler(type: DepartureWatch.self)
+            else { return continuation.finish() }
+            watch.notify(continuation)
+        }
+        for await _ in departure {}
+    }
+}
+
+/// Notices that the client has left.
+///
+/// Hummingbird keeps a connection open after the client has closed its side, and a response notices
+/// that only when a write fails.
+///
+/// Owned by the connection's event loop.
+private final class DepartureWatch: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = HTTPRequestPart
+
+    private var hasLeft = false
+    /// The waiter of the current response.
+    private var waiter: AsyncStream<Never>.Continuation?
+
+    func notify(_ waiter: AsyncStream<Never>.Continuation) {
+        if hasLeft { waiter.finish() } else { self.waiter = waiter }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case .inputClosed? = event as? ChannelEvent { leave() }
+        context.fireUserInboundEventTriggered(event)
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { leave() }
+
+    private func leave() {
+        hasLeft = true
+        waiter?.finish()
     }
 }
 

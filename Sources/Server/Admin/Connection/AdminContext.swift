@@ -3,6 +3,8 @@
 internal import AccessCore
 internal import BrokerRuntime
 internal import Encryption
+internal import Faults
+internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
 internal import Records
@@ -24,6 +26,12 @@ struct AdminContext: RequestContext {
         channel = source.channel
         caller = Caller(
             principal: .anonymous, host: source.channel.remoteAddress?.hostAndZone ?? "unknown")
+    }
+
+    /// Throws ``Faults/ErrorCode/notAuthenticated`` unless the caller has a certificate or a password.
+    func requireAuthentication() throws(HTTPFault) {
+        guard caller.principal.proof == .nothing else { return }
+        throw HTTPFault(.unauthorized, .authenticationRequired)
     }
 
     /// The value of a `{name}` in the route's path.

@@ -2,76 +2,77 @@
 
 internal import AccessCore
 internal import BrokerRuntime
-internal import Bytes
 internal import Encryption
 internal import Faults
 internal import GRPCCore
 internal import HTTPTypes
 internal import Hummingbird
-internal import Meters
 internal import NIOCore
 internal import Records
 
 /// Finds out who asks: by a certificate, or by a name and a password (HTTP Basic).
 struct Identity: RouterMiddleware {
-    let tls: TLSPort?
-    let meters: ServerMeters
-    let isPassword: @Sendable (_ password: String, _ user: String) async -> Bool
+    let hasTLS: Bool
+    let broker: GuardedBroker
+    let login: PasswordLogin
 
     func handle(
         _ request: Request, context: AdminContext,
         next: @concurrent (Request, AdminContext) async throws -> Response
     ) async throws -> Response {
         var context = context
-        if let text = request.headers[.authorization] {
-            context.caller = try await logIn(text, context)
-        } else if tls != nil {
-            let (channel, host) = (context.channel, context.caller.host)
-            let owner = try await channel.eventLoop.submit {
-                CertificateOwner(of: channel.pipeline.syncOperations)
-            }.get()
-            if let owner {
-                context.caller = Caller(
-                    principal: Principal(name: owner.name, proof: .certificate), host: host,
-                    validUntil: Timestamp(milliseconds: Int64(clamping: owner.validUntil) * 1000))
+        // With `tls.mode: optional` the port has connections of both kinds.
+        let (isEncrypted, owner) = hasTLS ? try await handshake(of: context.channel) : (false, nil)
+        if let owner {
+            let caller = Caller(
+                principal: Principal(name: owner.name, proof: .certificate),
+                host: context.caller.host,
+                validUntil: Timestamp(milliseconds: Int64(clamping: owner.validUntil) * 1000))
+            // A connection can outlast its certificate.
+            if !broker.hasEnded(caller) { context.caller = caller }
+        }
+        let isPrivate = isEncrypted || context.caller.isOnThisMachine
+        if let header = request.headers[.authorization] {
+            do throws(Fault) {
+                context.caller = try await login.logIn(
+                    header, over: context.caller, isEncrypted: isEncrypted, .http)
+            } catch {
+                if error.code == .overloaded { throw HTTPFault(.tooManyRequests, error) }
+                throw HTTPFault(isPrivate ? .unauthorized : .forbidden, error)
             }
         }
         do {
             return try await next(request, context)
         } catch  where context.caller.principal.proof == .nothing && Self.isDenial(error) {
-            // A browser then asks for a name and a password.
-            throw HTTPFault(
-                .unauthorized, Fault(.notAuthenticated, "that is not for everybody: log in"))
+            var response = ErrorResponse.make(of: HTTPFault(.unauthorized, .authenticationRequired))
+            // The challenge makes a browser ask for a password, and send it over this connection.
+            if !isPrivate { response.headers[.wwwAuthenticate] = nil }
+            return response
         }
+    }
+
+    private func handshake(of channel: any Channel) async throws -> (Bool, CertificateOwner?) {
+        try await channel.eventLoop.submit {
+            let pipeline = channel.pipeline.syncOperations
+            return (pipeline.tlsVersion != nil, CertificateOwner(of: pipeline))
+        }.get()
     }
 
     private static func isDenial(_ error: any Error) -> Bool {
         (error as? Fault)?.code == .accessDenied || (error as? RPCError)?.code == .permissionDenied
+            || (error as? HTTPFault)?.fault.code == .notAuthenticated
     }
+}
 
-    private func logIn(_ text: String, _ context: AdminContext) async throws -> Caller {
-        // Passwords must not cross a network that others can read.
-        guard tls != nil || ["127.0.0.1", "::1"].contains(context.caller.host) else {
-            throw HTTPFault(
-                .forbidden,
-                Fault(.notAuthenticated, "passwords are taken only with TLS, or from this machine"))
-        }
-        let parts = text.split(separator: " ", maxSplits: 1)
-        guard parts.count == 2, parts[0].lowercased() == "basic",
-            let bytes = Base64.decode(String(parts[1])),
-            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
-        else {
-            throw HTTPFault(
-                .unauthorized, Fault(.notAuthenticated, "only HTTP's Basic login is taken"))
-        }
-        let user = String(decoding: bytes[..<colon], as: UTF8.self)
-        let password = String(decoding: bytes[(colon + 1)...], as: UTF8.self)
-        guard await isPassword(password, user) else {
-            meters.countLoginFailure(of: "http")
-            throw HTTPFault(
-                .unauthorized, Fault(.notAuthenticated, "the user or the password is wrong"))
-        }
-        return Caller(
-            principal: Principal(name: user, proof: .password), host: context.caller.host)
+/// Refuses anonymous requests while the port requires authentication, whatever the access rules say.
+struct AuthenticationGate: RouterMiddleware {
+    let isRequired: @Sendable () -> Bool
+
+    func handle(
+        _ request: Request, context: AdminContext,
+        next: @concurrent (Request, AdminContext) async throws -> Response
+    ) async throws -> Response {
+        if isRequired() { try context.requireAuthentication() }
+        return try await next(request, context)
     }
 }

@@ -16,7 +16,9 @@ struct InnerServices: Sendable {
 
     init(_ services: LogServices) {
         let transport = InProcessTransport()
-        let server = GRPCServer(transport: transport.server, services: services.services)
+        let server = GRPCServer(
+            transport: transport.server, services: services.services,
+            interceptors: services.inProcessInterceptors)
         let client = GRPCClient(transport: transport.client)
         self.server = server
         self.client = client
@@ -26,7 +28,7 @@ struct InnerServices: Sendable {
         let callers = services.callers
         calls = ServiceCalls(
             client,
-            add: { [CallerTable.key: "\(callers.add($0))"] },
+            add: { [CallerTable.key: "\(callers.add(inProcess: $0, pace: $1))"] },
             remove: { metadata in
                 let number = metadata[stringValues: CallerTable.key].first { _ in true }
                 if let number = number.flatMap({ UInt64($0) }) { callers.remove(number) }

@@ -2,9 +2,9 @@
 
 internal import Admin
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Encryption
 internal import Faults
-internal import KafkaService
 internal import LogService
 internal import Logging
 internal import Meters
@@ -23,13 +23,13 @@ struct NodeAdmin: Sendable {
     /// - Returns: `nil` also if the address cannot be had: records are more important.
     static func start(
         on address: ListenAddress?, _ parts: NodeParts, _ services: LogServices,
-        loops: MultiThreadedEventLoopGroup, connections: ConnectionLimits
+        _ login: PasswordLogin, loops: MultiThreadedEventLoopGroup, connections: ConnectionLimits
     ) async -> NodeAdmin? {
         guard let address else { return nil }
         let inner = InnerServices(services)
         do {
             let server = try await AdminServer.start(
-                adminParts(parts, address, inner.calls, connections), on: loops,
+                adminParts(parts, address, inner.calls, login, connections), on: loops,
                 logger: parts.logger)
             return NodeAdmin(
                 address: ListenAddress(host: address.host, port: server.port), server: server,
@@ -49,22 +49,26 @@ struct NodeAdmin: Sendable {
 
     private static func adminParts(
         _ parts: NodeParts, _ address: ListenAddress, _ calls: ServiceCalls,
-        _ connections: ConnectionLimits
+        _ login: PasswordLogin, _ connections: ConnectionLimits
     ) -> AdminParts {
         let (broker, tls, gate, logger) = (parts.broker, parts.tls, parts.gate, parts.logger)
         let advertised = parts.settings.listen.adminAdvertise.lowercased()
-        let passwords = PasswordCheck()
+        let guarded = GuardedBroker(broker)
         return AdminParts(
             host: address.host, port: address.port,
             isOwnName: { $0 == advertised || tls?.isForHost($0) == true },
-            areMetricsPublic: parts.settings.areMetricsPublic, broker: GuardedBroker(broker),
+            areMetricsPublic: parts.settings.areMetricsPublic, broker: guarded,
             services: calls, tls: parts.tlsPort(for: .admin),
             prepare: { channel in
                 try channel.pipeline.syncOperations.addHandler(
                     ConnectionCount(
                         connections: connections, clients: broker.clients, logger: logger))
             },
-            isPassword: { await passwords.isPassword($0, of: $1, in: broker) },
+            login: login,
+            requiresAuthentication: {
+                guarded.clientPorts.contains(where: \.requiresAuthentication)
+            },
+            areMetricsProtected: parts.settings.requiresAuthentication,
             addMetrics: { page in
                 await broker.add(to: &page)
                 page.addProcess(since: broker.meters.startTime)

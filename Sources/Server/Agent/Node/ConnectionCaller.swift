@@ -57,7 +57,9 @@ final class ConnectionCaller: ChannelDuplexHandler {
             schedule(validUntil, context)
         }
         client?.note(caller)
-        let number = callers.add(caller, isServer: isServer)
+        let number = callers.add(
+            caller, isServer: isServer,
+            isEncrypted: context.pipeline.syncOperations.tlsVersion != nil, client: client)
         known = number
         return number
     }

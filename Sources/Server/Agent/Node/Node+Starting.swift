@@ -78,10 +78,12 @@ extension Node {
             perAddressMax: settings.limits.connectionsPerAddress,
             totalMax: connectionsMax(settings.limits, logger: parts.logger))
         let bound = BoundAddress(advertised: settings.listen.grpcAdvertise)
+        publishClientPorts(of: settings, to: parts.broker, logger: parts.logger)
+        let login = passwordLogin(of: parts.broker)
         let services = LogServices.make(
             broker: parts.broker, settings: parts.serviceSettings(at: bound),
             servers: parts.servers, gossip: parts.gossip ?? absentGossip(settings),
-            security: parts.relaySecurity)
+            security: parts.relaySecurity, login: login)
         let tls = parts.tlsPort(for: .grpc)
         let config = TransportSettings.make(
             settings.limits, connections: connections, callers: services.callers,
@@ -118,7 +120,7 @@ extension Node {
             }
             let local = await LocalServer(services, of: parts, on: loops)
             let admin = await NodeAdmin.start(
-                on: addresses.admin, parts, services, loops: loops, connections: connections)
+                on: addresses.admin, parts, services, login, loops: loops, connections: connections)
             addresses.admin = admin?.address
             LoopWatch.start(on: loops, parts.broker.meters)
             parts.broker.requests.setLogging(settings.log.hasRequests)

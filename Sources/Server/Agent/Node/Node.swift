@@ -231,6 +231,7 @@ public final class Node: Service, Sendable {
         connections.setMaxima(
             perAddress: settings.limits.connectionsPerAddress,
             total: Self.connectionsMax(settings.limits, logger: logger))
+        Self.publishClientPorts(of: settings, to: broker, logger: logger)
         kafka?.apply(settings.kafkaService(clusterID: clusterID))
         tls?.refresh()
         casbin?.refresh()

@@ -117,6 +117,7 @@ struct NodeParts: Sendable {
     func serviceSettings(at address: BoundAddress) -> LogServiceSettings {
         var service = LogServiceSettings()
         service.bookTopic = settings.bookTopic
+        service.requiresAuthentication = settings.requiresAuthentication
         service.advertisedAddress = { address.text }
         if let output {
             service.setLogLevel = { name in

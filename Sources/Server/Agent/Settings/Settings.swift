@@ -37,6 +37,8 @@ public struct Settings: Sendable, Equatable {
     public var tls = TLSSettings()
     /// The principals that are asked no access rules.
     public var administrators = Administrators.none
+    /// Whether every port for clients requires a certificate or a password.
+    public var requiresAuthentication = false
     /// The files of Casbin whose rules decide on this server; empty for none.
     public var casbin = CasbinSettings()
     /// How the node finds the other servers.

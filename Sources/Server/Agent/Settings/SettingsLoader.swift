@@ -11,7 +11,8 @@ public struct SettingsLoader: Sendable {
     /// `CORDWOOD_*` variables that are no settings: the command line reads them.
     public static let commandVariables: Set<String> = [
         "CORDWOOD_CONFIG", "CORDWOOD_SERVER", "CORDWOOD_CLIENT_CA", "CORDWOOD_CLIENT_CERT",
-        "CORDWOOD_CLIENT_KEY",
+        "CORDWOOD_CLIENT_KEY", "CORDWOOD_CLIENT_USER", "CORDWOOD_CLIENT_PASSWORD",
+        "CORDWOOD_CLIENT_PASSWORD_FILE",
     ]
 
     /// Values by key from the command line, such as `listen.grpc.address`: `127.0.0.1:0`.

@@ -152,7 +152,18 @@ enum SettingsRules {
             Rule(
                 keys: ["auth.casbin.model", "auth.casbin.policy"],
                 demand: "auth.casbin.model and auth.casbin.policy must be set together",
-                holds: { $0.casbin.model.isEmpty == $0.casbin.policy.isEmpty })
+                holds: { $0.casbin.model.isEmpty == $0.casbin.policy.isEmpty }),
+            Rule(
+                keys: ["kafka.sasl.mechanisms", "auth.required"],
+                demand: "with auth.required, the Kafka port must require authentication",
+                hint: """
+                    Set kafka.sasl.mechanisms, require TLS with client certificates, or set \
+                    listen.kafka.address to none.
+                    """,
+                holds: { settings in
+                    !settings.requiresAuthentication
+                        || settings.clientPorts.allSatisfy(\.requiresAuthentication)
+                }),
         ]
     }
 

@@ -15,6 +15,13 @@ extension SettingsTable {
                 see cordwood acl mode.
                 """,
             takesList: true, render: \.text, parse: Administrators.init(text:)),
+        .toggle(
+            "auth.required", \.requiresAuthentication,
+            about: """
+                Whether every client port requires a certificate or a password, in every mode of the \
+                access rules. The Kafka port must then be off, or require SASL or client certificates. \
+                Health checks stay open, and so does /metrics with metrics.public.
+                """),
         .path(
             "auth.casbin.model", \.casbin.model, isOptional: true,
             about: """

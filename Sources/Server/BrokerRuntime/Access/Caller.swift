@@ -17,6 +17,8 @@ public final class Caller: Sendable {
     /// SHA-256 of the public key in the caller's certificate; `nil` without one, and where no request
     /// needs it.
     public let key: [UInt8]?
+    /// The credential that the caller's password matched, if the login ends when that changes.
+    public let credential: ScramCredential?
 
     private struct Answers {
         /// The version of the rules that gave the answers.
@@ -34,12 +36,20 @@ public final class Caller: Sendable {
 
     /// A caller whose name is proven.
     public init(
-        principal: Principal, host: String, validUntil: Timestamp? = nil, key: [UInt8]? = nil
+        principal: Principal, host: String, validUntil: Timestamp? = nil, key: [UInt8]? = nil,
+        credential: ScramCredential? = nil
     ) {
         self.principal = principal
         self.host = host
         self.validUntil = validUntil
         self.key = key
+        self.credential = credential
+    }
+
+    /// Whether the caller connects from the server's own machine, so that nobody on the network can
+    /// read what it sends.
+    public var isOnThisMachine: Bool {
+        host.hasPrefix("127.") || host == "::1" || principal.proof == .local
     }
 
     /// The operations that the rules permit on a resource, whatever their mode.

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import AccessCore
 public import ClusterCore
 public import Faults
 public import Meters
 public import Records
+internal import Synchronization
 public import Traces
 
 /// A broker as the services have it: what every client may know, and scopes for everything else.
@@ -34,6 +36,36 @@ public struct GuardedBroker: Sendable {
 
     /// Whether a caller has proven its name, or need not.
     public func knows(_ caller: Caller) -> Bool { broker.knows(caller) }
+
+    /// Whether a caller has logged in with a password that has been changed or removed since.
+    public func isRevoked(_ caller: Caller) -> Bool {
+        guard let used = caller.credential else { return false }
+        return broker.credential(of: caller.principal.name, used.mechanism) != used
+    }
+
+    /// The credential that the password of a user is checked against.
+    func credential(of user: String) -> ScramCredential? { broker.credential(of: user, .sha256) }
+
+    /// Records a failed login in the audit.
+    ///
+    /// - Parameters:
+    ///   - user: The name that the client has claimed; `nil` if it has not got that far.
+    ///   - request: The name of the login in the audit, such as `KafkaLogin`.
+    public func auditFailedLogin(of user: String?, from host: String, request: String) {
+        let claimed = user.map { Principal(name: $0, proof: .nothing) } ?? .anonymous
+        broker.audit.note(
+            Audit.Attempt(principal: claimed, operation: .all, resource: .cluster), .refused,
+            by: scope(of: Caller(principal: claimed, host: host), request: request)
+        ) { Decision(reason: .noRule) }
+    }
+
+    /// The server's ports for clients.
+    public var clientPorts: [ServerReport.ClientPort] { broker.clientPorts.withLock { $0 } }
+
+    /// Sets the server's ports for clients, which its reports name.
+    public func setClientPorts(_ ports: [ServerReport.ClientPort]) {
+        broker.clientPorts.withLock { $0 = ports }
+    }
 
     /// Takes the connections of clients, and what they are refused.
     public var clients: ClientTable { broker.clients }
@@ -75,6 +107,38 @@ public struct GuardedBroker: Sendable {
     /// - Throws: ``Faults/ErrorCode/notLeader`` while some groups have no coordinator.
     public var groupCoordinators: Set<UInt32> {
         get throws(Fault) { try broker.groupCoordinators }
+    }
+
+    // MARK: Forwarded calls
+
+    /// Runs a forwarded call with a ticket for which its receiver gets the bytes of the caller.
+    public func withTicket<Value>(
+        for caller: [UInt8], to receiver: UInt32, _ call: ([UInt8]) async throws -> Value
+    ) async rethrows -> Value {
+        let ticket = broker.relayTickets.issue(for: caller, from: serverNumber, to: receiver)
+        defer { broker.relayTickets.revoke(ticket) }
+        return try await call(ticket.encoded)
+    }
+
+    /// Asks the server that has issued a ticket for the bytes of the caller.
+    ///
+    /// - Returns: `nil` if no other server of the cluster knows the ticket.
+    /// - Throws: ``Faults/ErrorCode/unreachable`` if the issuer does not answer.
+    public func redeem(ticket bytes: [UInt8]) async throws(Fault) -> [UInt8]? {
+        guard let ticket = RelayTickets.Ticket(bytes), ticket.issuer != serverNumber,
+            servers.contains(where: { $0.number == ticket.issuer }),
+            let link = broker.threads.link
+        else { return nil }
+        do throws(Fault) {
+            let caller = try await link.call(
+                ticket.issuer, kind: ClusterCall.redeem.rawValue,
+                payload: ticket.redemption(by: serverNumber), timeout: RelayTickets.timeout)
+            return caller.isEmpty ? nil : caller
+        } catch {
+            throw Fault(
+                .unreachable,
+                "server \(ticket.issuer) did not confirm a forwarded request: \(error.message)")
+        }
     }
 
     // MARK: Partitions that a scope has given out

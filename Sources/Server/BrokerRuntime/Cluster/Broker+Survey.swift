@@ -96,7 +96,7 @@ extension Broker {
                 at: threads.clock.monotonic(), besides: threads.cluster.current.servers.map(\.store)
             ), oldCopies: refusedServers.oldCopies(at: threads.clock.monotonic()),
             plaintext: settings.plaintext, key: keys.withLock { $0 }?.own() ?? [],
-            ruleFiles: ruleFiles.withLock { $0 })
+            ruleFiles: ruleFiles.withLock { $0 }, clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
         return report
     }

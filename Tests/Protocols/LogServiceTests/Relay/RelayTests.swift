@@ -41,7 +41,8 @@ struct RelayTests {
             let root = Caller(principal: Principal(name: "root", proof: .local), host: "::1")
             let metadata: Metadata = [
                 "mine": "kept", "mine-bin": .binary([1, 2]),
-                Caller.passedOnKey: .binary(root.passedOn),
+                Caller.passedOnKey: .binary(root.passedOn), Caller.ticketKey: .binary([1]),
+                "authorization": "Basic YTpi",
             ]
             try await fixture.log.produce(
                 request("a"), metadata: metadata, options: options
@@ -56,6 +57,7 @@ struct RelayTests {
             let call = try #require(leader.calls.first)
             #expect(Array(call[stringValues: "mine"]) == ["kept"])
             #expect(Array(call[binaryValues: "mine-bin"]) == [[1, 2]])
+            #expect(!call.contains { ["authorization", Caller.ticketKey].contains($0.key) })
             #expect(call.callRoute == .passed)
             // The server names the caller, whatever the client has said.
             #expect(Array(call[binaryValues: Caller.passedOnKey]).count == 1)

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Encryption
+
+extension Settings {
+    /// The ports for clients, and whether each requires authentication.
+    ///
+    /// The admin port requires it if any other does. The gRPC port does not follow Kafka's SASL, which
+    /// would lock out gRPC clients that have no password yet.
+    var clientPorts: [ServerReport.ClientPort] {
+        var ports = [("gRPC", requiresAuthentication || requiresCertificate(on: .grpc))]
+        if listen.kafkaAddress != nil {
+            ports.append(
+                ("Kafka", !kafka.saslMechanisms.isEmpty || requiresCertificate(on: .kafka)))
+        }
+        if listen.adminAddress != nil { ports.append(("admin", ports.contains { $0.1 })) }
+        return ports.map { ServerReport.ClientPort(name: $0.0, requiresAuthentication: $0.1) }
+    }
+
+    /// With `tls.mode: optional` a client avoids the certificate by connecting without TLS.
+    private func requiresCertificate(on port: TLSProtocol) -> Bool {
+        tls.mode(of: port) == .required && tls.clients(of: port) == .required
+    }
+}
