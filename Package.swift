@@ -253,8 +253,8 @@ let package = Package(
         module(
             "Client/CordwoodClient",
             [
-                "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", grpcCore,
-                grpcTransport, grpcProtobuf, deque, logging, lifecycle,
+                "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", "Bytes",
+                grpcCore, grpcTransport, grpcProtobuf, deque, logging, lifecycle,
             ]),
         module(
             "Client/CordwoodTesting",

@@ -8,16 +8,20 @@ internal import Foundation
 internal import Glibc
 internal import PosixDisk
 
-/// `client.yaml`: the user's servers and files for TLS.
+/// `client.yaml`: the user's servers, files for TLS, and login.
 struct ClientFile {
     typealias TLS = CordwoodClient.Configuration.TLS
 
-    private static let names = ["server", "tls.ca", "tls.cert", "tls.key"]
+    private static let names = [
+        "server", "tls.ca", "tls.cert", "tls.key", "auth.user", "auth.password_file",
+    ]
 
     /// The addresses of servers; `nil` if the file names none.
     private(set) var servers: [String]?
     /// The absolute paths of the files for TLS.
     private(set) var tls = TLS()
+    /// The user, and the absolute path of the file with its password.
+    private(set) var login = ClientLogin()
     private let file: SettingsFile
 
     /// The path of the user's file; `nil` if the environment does not tell where it belongs.
@@ -50,6 +54,8 @@ struct ClientFile {
         tls = TLS(
             authorities: try fullPath("tls.ca", home), certificate: try fullPath("tls.cert", home),
             key: try fullPath("tls.key", home))
+        login = ClientLogin(
+            user: try user(), passwordFile: try fullPath("auth.password_file", home))
         guard (tls.certificate == nil) == (tls.key == nil) else {
             let (present, missing) =
                 tls.key == nil ? ("tls.cert", "tls.key") : ("tls.key", "tls.cert")
@@ -100,6 +106,16 @@ struct ClientFile {
         return HostPort(String(host)) != nil || HostPort("\(host):1") != nil && Int(host) == nil
     }
 
+    private func user() throws(Fault) -> String? {
+        guard let key = key("auth.user") else { return nil }
+        guard !key.isList else {
+            throw Fault(
+                .invalidValue, "\(place(of: "auth.user")): auth.user is a list",
+                hint: "Give the name of one user.")
+        }
+        return key.texts[0]
+    }
+
     private func fullPath(_ name: String, _ home: String?) throws(Fault) -> String? {
         guard let key = key(name) else { return nil }
         guard !key.isList else {
@@ -131,7 +147,7 @@ struct ClientFileChange {
 
     /// Prepares the change, so that nothing is written if it is refused.
     ///
-    /// The servers in the file stay.
+    /// The servers in the file stay. Its user does not, since that would override the certificate.
     ///
     /// - Parameter replace: Whether a file with another certificate may be replaced.
     init(to tls: ClientFile.TLS, replace: Bool, in session: Session) throws(Fault) {

@@ -52,15 +52,42 @@ struct ClientOptions: ParsableArguments {
             """, valueName: "file"), completion: .file(extensions: ["pem", "key"]))
     var tlsKey: String?
 
+    @Option(
+        help: ArgumentHelp(
+            """
+            Log in as this user, over TLS or on the server's own machine. (default: \
+            CORDWOOD_CLIENT_USER, else auth.user of client.yaml)
+            """, valueName: "name"))
+    var authUser: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            The file with the password of that user. (default: CORDWOOD_CLIENT_PASSWORD_FILE, else the \
+            password in CORDWOOD_CLIENT_PASSWORD, else auth.password_file of client.yaml)
+            """, valueName: "file"), completion: .file())
+    var authPasswordFile: String?
+
     @Flag(help: "Say what happens behind the scenes.")
     var verbose = false
 
-    /// The client's servers, files for TLS and timeouts.
+    /// The client's servers, files for TLS, credentials and timeouts.
+    func configuration(in session: Session) throws(Fault) -> CordwoodClient.Configuration {
+        var (configuration, login) = try sources(in: session)
+        // A broken password file must not keep the administrator from the socket.
+        if configuration.servers.allSatisfy(Self.isSocket) { login = ClientLogin() }
+        configuration.credentials = try login.credentials()
+        return configuration
+    }
+
+    /// The configuration without the password, whose file may be a pipe that can be read only once.
     ///
     /// The servers, the authorities, and the certificate with its key each come from the first source
     /// that names them: the options, the variables, `client.yaml`. So a certificate never gets the key
     /// of another one. The file is read only if something is missing.
-    func configuration(in session: Session) throws(Fault) -> CordwoodClient.Configuration {
+    private func sources(
+        in session: Session
+    ) throws(Fault) -> (configuration: CordwoodClient.Configuration, login: ClientLogin) {
         var servers = (server ?? session.variable("CORDWOOD_SERVER")).map(Self.addresses)
         let options = CordwoodClient.Configuration.TLS(tlsCa, tlsCert, tlsKey)
         var tls = options
@@ -68,13 +95,23 @@ struct ClientOptions: ParsableArguments {
             with: .init(
                 session.variable("CORDWOOD_CLIENT_CA"), session.variable("CORDWOOD_CLIENT_CERT"),
                 session.variable("CORDWOOD_CLIENT_KEY")))
+        var login = ClientLogin(user: authUser, passwordFile: authPasswordFile)
+        login.complete(
+            with: ClientLogin(
+                user: session.variable("CORDWOOD_CLIENT_USER"),
+                passwordFile: session.variable("CORDWOOD_CLIENT_PASSWORD_FILE"),
+                password: session.variable("CORDWOOD_CLIENT_PASSWORD")))
         let isSettled = servers.map { Self.areWithoutTLS($0) || tls.isComplete } ?? false
         if !isSettled, let file = try ClientFile.find(in: session) {
             servers = servers ?? file.servers
+            // The file's user would override a certificate that the command names.
+            if tls.certificate == nil || login.user != nil { login.complete(with: file.login) }
             tls.complete(with: file.tls)
             try file.checkFiles(usedBy: tls)
         }
-        let addresses = servers ?? [Self.localServer(tls, in: session)]
+        // Files for TLS and a user are the client's name, which the socket would replace.
+        let isNamed = tls != .init() || login.user != nil
+        let addresses = servers ?? [isNamed ? Self.defaultServer : Self.localServer(in: session)]
         if Self.areWithoutTLS(addresses) {
             guard options == .init() || !addresses.contains(where: Self.isPlaintext) else {
                 throw Fault(
@@ -89,17 +126,17 @@ struct ClientOptions: ParsableArguments {
         configuration.requestTimeout = timeout
         configuration.connectTimeout = min(timeout, configuration.connectTimeout)
         configuration.retryTimeout = min(timeout, configuration.retryTimeout)
-        return configuration
+        return (configuration, login)
     }
 
     /// The address of the first server, which answers calls about a server.
     func address(in session: Session) throws(Fault) -> String {
-        try configuration(in: session).server
+        try sources(in: session).configuration.server
     }
 
     /// Whether the servers are on this machine.
     func isLocal(in session: Session) throws(Fault) -> Bool {
-        try configuration(in: session).servers.allSatisfy { address in
+        try sources(in: session).configuration.servers.allSatisfy { address in
             if address.hasPrefix(Self.socketScheme) { return true }
             let address = address.hasPrefix("https://") ? String(address.dropFirst(8)) : address
             let listed = ListenAddress(address) ?? ListenAddress(host: address, port: 0)
@@ -137,21 +174,19 @@ extension ClientOptions {
     }
 
     /// The server of commands that nothing tells another one.
-    private static func localServer(
-        _ tls: CordwoodClient.Configuration.TLS, in session: Session
-    ) -> String {
-        // Files for TLS are the client's name, which the socket would replace.
-        guard tls == .init() else { return defaultServer }
+    private static func localServer(in session: Session) -> String {
         let socket = LocalSocket(
             in: session.variable("CORDWOOD_DATA_DIR") ?? Settings().dataDirectory)
         return socket.isOpen ? socketScheme + socket.path : defaultServer
     }
 
     private static func areWithoutTLS(_ addresses: [String]) -> Bool {
-        addresses.allSatisfy { address in
-            // Without a slash, `unix:8400` is a host with this name.
-            isPlaintext(address) || address.hasPrefix(socketScheme) && address.contains("/")
-        }
+        addresses.allSatisfy { isPlaintext($0) || isSocket($0) }
+    }
+
+    private static func isSocket(_ address: String) -> Bool {
+        // Without a slash, `unix:8400` is a host with this name.
+        address.hasPrefix(socketScheme) && address.contains("/")
     }
 
     private static func isPlaintext(_ address: String) -> Bool {

@@ -19,6 +19,11 @@ extension CordwoodClient {
         /// The files for TLS; `nil` for connections without TLS, unless an address begins with
         /// `https://`.
         public var tls: TLS?
+        /// The user and password that every call is made with; `nil` for none.
+        ///
+        /// They are sent only over TLS or to a loopback address, and not over a `unix:` socket. Without
+        /// TLS the client stays with the configured servers, which forward its calls.
+        public var credentials: Credentials?
         /// The limit for one request, from the call to the response.
         public var requestTimeout: Duration = .seconds(30)
         /// The limit for the server to accept a producer's or consumer's stream.
@@ -50,6 +55,26 @@ extension CordwoodClient {
                 self.certificate = certificate
                 self.key = key
             }
+        }
+
+        /// A user of the cluster and its password, which descriptions and `dump` leave out.
+        public struct Credentials: Sendable, Equatable, CustomStringConvertible, CustomReflectable {
+            /// The user's name, which must not contain a colon.
+            public var user: String
+            /// The user's password.
+            public var password: String
+
+            /// Credentials with these values.
+            public init(user: String, password: String) {
+                self.user = user
+                self.password = password
+            }
+
+            /// The user's name.
+            public var description: String { user }
+
+            /// The user's name alone.
+            public var customMirror: Mirror { Mirror(self, children: ["user": user]) }
         }
 
         /// A configuration with the default timeouts.

@@ -57,6 +57,9 @@ struct ServerAddress: Equatable, CustomStringConvertible {
     /// The name that a server's certificate must have; `nil` for an IP address.
     var hostName: String? { isV6 || isV4 ? nil : host }
 
+    /// Whether the address is one of this machine that no other can have.
+    var isLoopback: Bool { host == "localhost" || host == "::1" || isV4 && host.hasPrefix("127.") }
+
     var description: String {
         if let socket { return Self.socketScheme + socket }
         return isV6 ? "[\(host)]:\(port)" : "\(host):\(port)"

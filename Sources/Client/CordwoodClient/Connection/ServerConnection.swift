@@ -37,6 +37,7 @@ final class ServerConnection: Sendable {
         self.address = address
         requestTimeout = configuration.requestTimeout
         connectTimeout = configuration.connectTimeout
+        let interceptors = try Self.interceptors(address, configuration, isEncrypted: tls != nil)
         do {
             var config = Self.transportConfig()
             let tls = address.socket == nil ? tls : nil
@@ -47,8 +48,7 @@ final class ServerConnection: Sendable {
             let transport = try Transport(
                 target: address.target, transportSecurity: tls == nil ? .plaintext : .customSecure,
                 config: config)
-            client = GRPCClient(
-                transport: transport, interceptors: address.socket == nil ? [LeaderRoute()] : [])
+            client = GRPCClient(transport: transport, interceptors: interceptors)
         } catch {
             throw CordwoodError(error, server: address.description)
         }
@@ -188,6 +188,16 @@ final class ServerConnection: Sendable {
         guard error.code == .cancelled else { return error }
         // The task was not cancelled: some servers send this status when they close a connection.
         return CordwoodError(.unreachable, "\(address) ended the call")
+    }
+
+    private static func interceptors(
+        _ address: ServerAddress, _ configuration: CordwoodClient.Configuration, isEncrypted: Bool
+    ) throws(CordwoodError) -> [any ClientInterceptor] {
+        guard address.socket == nil else { return [] }
+        guard let credentials = configuration.credentials else { return [LeaderRoute()] }
+        let password = try PasswordInterceptor(credentials, to: address, isEncrypted: isEncrypted)
+        // Without TLS the password cannot follow a leader to another machine.
+        return isEncrypted ? [LeaderRoute(), password] : [password]
     }
 
     private static func options(timeout: Duration?) -> CallOptions {

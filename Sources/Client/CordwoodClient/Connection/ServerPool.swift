@@ -47,7 +47,7 @@ final class ServerPool: Sendable {
     private let configuration: CordwoodClient.Configuration
     /// `nil` for connections without TLS.
     private let tls: TLSClient?
-    /// Whether the client connects to the socket of a server on this machine.
+    /// Whether the client is known only on this machine: by a socket, or by a password without TLS.
     private let isLocal: Bool
     private let state: Mutex<State>
     /// Rung when ``run()`` has something to do.
@@ -68,7 +68,9 @@ final class ServerPool: Sendable {
         }
         self.configuration = configuration
         self.tls = tls
-        isLocal = servers.contains { $0.address.socket != nil }
+        isLocal =
+            servers.contains { $0.address.socket != nil }
+            || configuration.credentials != nil && tls == nil
         state = Mutex(State(servers: servers, idle: servers))
     }
 
