@@ -309,8 +309,8 @@ let package = Package(
         benchmark(
             "bench-grpc", in: "Grpc",
             [
-                "Measuring", "LogAPI", "Agent", "ClusterCore", "PosixDisk", "Records", grpcCore,
-                grpcTransport, swiftProtobuf, nioPosix, logging,
+                "Measuring", "CordwoodTesting", "LogAPI", "Agent", "ClusterCore", "PosixDisk",
+                "Records", grpcCore, grpcTransport, swiftProtobuf, nioPosix, logging,
             ]),
         benchmark("bench-gossip", in: "Gossip", ["Measuring", "Membership", "SerfCore", logging]),
 
@@ -375,7 +375,7 @@ let package = Package(
                 "TestSupport", "Membership", "SerfCore", "SwimCore", "SerfWire", "Bytes", nioCore,
                 nioPosix, lifecycle, logging,
             ]),
-        tests("Cluster/AccessCoreTests", ["AccessCore", "Faults", "Bytes"]),
+        tests("Cluster/AccessCoreTests", ["TestSupport", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/ClusterCoreTests", ["ClusterCore", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/GroupCoreTests", ["GroupCore", "Records", "Bytes"]),
         tests("Server/TelemetryTests", ["Telemetry", "Faults", "Bytes", logging]),
