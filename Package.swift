@@ -154,9 +154,13 @@ let package = Package(
         module("Base/Records", ["Positions", "Bytes"], settings: pure),
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
         module("Base/Sockets", [nioCore, logging]),
+        .target(name: "CX509", dependencies: [tls], path: "Sources/Base/CX509"),
         module(
             "Base/Encryption",
-            ["Faults", "Sockets", nioCore, nioTLS, tls, certificates, asn1, crypto, logging]),
+            [
+                "CX509", "Faults", "Sockets", nioCore, nioTLS, tls, certificates, asn1, crypto,
+                logging,
+            ]),
 
         // Files, and the log in them.
         .target(name: "CSystemCalls", path: "Sources/Storage/CSystemCalls"),

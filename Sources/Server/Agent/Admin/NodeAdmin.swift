@@ -60,7 +60,9 @@ struct NodeAdmin: Sendable {
             areMetricsPublic: parts.settings.areMetricsPublic, broker: guarded,
             services: calls, tls: parts.tlsPort(for: .admin),
             prepare: { channel in
-                try channel.pipeline.syncOperations.addHandler(
+                try channel.pipeline.syncOperations.addHandlers(
+                    HandshakeFailureLog(
+                        remote: channel.remoteAddress, clients: broker.clients, logger: logger),
                     ConnectionCount(
                         connections: connections, clients: broker.clients, logger: logger))
             },

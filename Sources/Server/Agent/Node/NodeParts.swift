@@ -35,7 +35,8 @@ struct NodePreparation: Sendable {
                 settings.tls.files,
                 for: .server(
                     asking: settings.tls.clients(of: .grpc),
-                    ofKafka: settings.tls.clients(of: .kafka)), logger: logger)
+                    ofKafka: settings.tls.clients(of: .kafka)),
+                options: settings.tlsOptions, logger: logger)
         }
         collectorHeaders = try CollectorHeaders(settings.telemetry)
         store = try ServerStore(settings.dataDirectory, on: fileSystem)
