@@ -155,6 +155,12 @@ extension Metadata {
     ///
     /// The interceptor replaces the context that a client has sent.
     var trace: TraceContext? {
-        self[stringValues: TraceContext.header].first { _ in true }.flatMap { TraceContext($0) }
+        guard let header = self[stringValues: TraceContext.header].first(where: { _ in true }),
+            var context = TraceContext(header)
+        else { return nil }
+        // The entries may be spread over several headers.
+        context.state = TraceState(
+            self[stringValues: TraceState.header].joined(separator: ",").utf8)
+        return context
     }
 }

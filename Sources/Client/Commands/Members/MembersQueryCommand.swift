@@ -56,11 +56,10 @@ struct MembersQueryCommand: Verb {
         var expression: String
 
         init(_ text: String) throws {
-            guard let equals = text.firstIndex(of: "="), equals > text.startIndex else {
+            guard let pair = NameAndValue(text) else {
                 throw ValidationError("a tag is written tag=regex, such as role=^db$")
             }
-            tag = String(text[..<equals])
-            expression = String(text[text.index(after: equals)...])
+            (tag, expression) = (pair.name, pair.value)
         }
     }
 

@@ -243,10 +243,9 @@ enum CompressionName: String, Sendable, CaseIterable, ExpressibleByArgument {
 enum HeaderText {
     /// Parses text such as `type=created`.
     static func header(_ text: String) throws -> Record.Header {
-        guard let equals = text.firstIndex(of: "="), equals > text.startIndex else {
+        guard let pair = NameAndValue(text) else {
             throw ValidationError("a header is written name=value")
         }
-        let value = text[text.index(after: equals)...]
-        return Record.Header(String(text[..<equals]), Array(value.utf8))
+        return Record.Header(pair.name, Array(pair.value.utf8))
     }
 }

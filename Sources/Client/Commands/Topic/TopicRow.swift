@@ -38,11 +38,10 @@ struct TopicSettingText: Sendable, Equatable {
 
     /// Parses text such as `segment.bytes=64MiB`.
     init(_ text: String) throws {
-        guard let equals = text.firstIndex(of: "="), equals > text.startIndex else {
+        guard let pair = NameAndValue(text) else {
             throw ValidationError("a setting is written name=value, such as retention.ms=7d")
         }
-        name = String(text[..<equals])
-        value = String(text[text.index(after: equals)...])
+        (name, value) = (pair.name, pair.value)
         // Pass other values on unchanged: the server validates them.
         if name.hasSuffix(".ms"), let milliseconds = SettingText.milliseconds(value) {
             value = "\(milliseconds)"

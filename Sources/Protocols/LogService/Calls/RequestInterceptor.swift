@@ -35,6 +35,11 @@ struct RequestInterceptor: ServerInterceptor {
         var request = request
         if let context = trace.context, context != trace.parent {
             request.metadata.replaceOrAddString(context.text, forKey: TraceContext.header)
+            // A `tracestate` without a valid `traceparent` does not belong to the new trace.
+            request.metadata.removeAllValues(forKey: TraceState.header)
+            if let state = context.state {
+                request.metadata.addString(state.text, forKey: TraceState.header)
+            }
         }
         let end = { @Sendable (error: (any Error)?) in
             requests.end(
