@@ -48,6 +48,9 @@ public final class Broker: Sendable {
     let gossip: (any ServerGossip)?
     let members: ServerRegistry?
     let refusedServers = RefusedServers()
+    let relayTickets = RelayTickets()
+    /// The server's ports for clients, once it listens.
+    let clientPorts = Mutex<[ServerReport.ClientPort]>([])
     let publishedRules = Mutex(AccessRules.off)
     /// SHA-256 of the files with this server's own access rules; empty without them.
     let ruleFiles = Mutex<[UInt8]>([])

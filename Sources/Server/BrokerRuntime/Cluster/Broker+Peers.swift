@@ -100,6 +100,7 @@ extension Broker {
             // The server has a cluster.
             case .invite: return .success([])
             case .present: return .success([])
+            case .redeem: return .success(relayTickets.redeem(payload) ?? [])
             case .clients: return .success(clients.report.encoded)
             case .audit:
                 try await appendAudit(of: payload.split(separator: 0x0a).map { Array($0) })

@@ -49,6 +49,9 @@ enum ClusterCall: UInt16 {
     /// As the controller, change the topic defaults: the bytes of a `configure` event with the topic
     /// id 0. Answered with an i64, an offset after the change.
     case defaults = 17
+    /// Redeem a ticket of a forwarded call: see ``RelayTickets``. Answered with the bytes of the
+    /// caller, or with nothing for an unknown ticket.
+    case redeem = 18
 }
 
 /// The kinds of one-way messages between servers.
