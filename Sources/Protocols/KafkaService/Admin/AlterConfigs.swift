@@ -65,6 +65,8 @@ extension RequestHandlers {
         _ topic: String, set: [String: String], reset: [String], replacesAll: Bool,
         validateOnly: Bool, in scope: RequestScope
     ) async throws(Refusal) {
+        let change = AuditChange.configureTopic(set: set, reset: reset, replacesAll: replacesAll)
+        let scope = scope.recording(change.dryRun(validateOnly))
         _ = try await Refusal.of { () throws(Fault) in
             try await scope.broker(for: .alterConfigs, onTopic: topic).configureTopic(
                 topic, set: set, reset: reset, replacesAll: replacesAll,

@@ -124,6 +124,9 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         // Validate all steps first, so that a refused request changes nothing.
         var resets = try await groups.carryOut(steps, of: request.group, validateOnly: true)
         if !request.dryRun {
+            let change = AuditChange.resetOffsets(
+                resets.map { ($0.topic, $0.partition, $0.after.rawValue) })
+            try scope.recording(change).require(.read, on: Resource(.group, request.group))
             resets = try await groups.carryOut(steps, of: request.group, validateOnly: false)
         }
         var response = Cordwood_V1_ResetOffsetsResponse()
@@ -134,7 +137,8 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     func deleteOffsets(
         _ request: Cordwood_V1_DeleteOffsetsRequest, in scope: RequestScope
     ) async throws -> Cordwood_V1_DeleteOffsetsResponse {
-        let groups = try scope.groups(for: .delete, on: request.group)
+        let change = AuditChange.deleteOffsets(request.topics.map { ($0.topic, $0.partitions) })
+        let groups = try scope.recording(change).groups(for: .delete, on: request.group)
         let named = try ResetPlan.partitions(of: request.topics, serviceContext, in: scope)
         guard !named.isEmpty else {
             throw Fault(.invalidArgument, "the request names no topic")
@@ -154,7 +158,8 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     func delete(
         _ request: Cordwood_V1_DeleteGroupRequest, in scope: RequestScope
     ) async throws -> Cordwood_V1_DeleteGroupResponse {
-        try await scope.groups(for: .delete, on: request.group).deleteGroup(request.group)
+        try await scope.recording(.deleteGroup).groups(for: .delete, on: request.group)
+            .deleteGroup(request.group)
         return Cordwood_V1_DeleteGroupResponse()
     }
 

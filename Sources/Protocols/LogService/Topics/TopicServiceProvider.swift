@@ -30,10 +30,13 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
                     .invalidPartitionCount,
                     "a topic has 1 to 1024 partitions, not \(request.partitionCount)")
             }
-            let topic = try await scope.broker(for: .create, onTopic: request.name).createTopic(
-                request.name,
-                partitionCount: request.partitionCount == 0 ? nil : Int(request.partitionCount),
-                settings: request.settings, validateOnly: request.validateOnly)
+            let count = request.partitionCount == 0 ? nil : Int(request.partitionCount)
+            let change = AuditChange.createTopic(partitions: count, settings: request.settings)
+            let topic = try await scope.recording(change.dryRun(request.validateOnly))
+                .broker(for: .create, onTopic: request.name)
+                .createTopic(
+                    request.name, partitionCount: count, settings: request.settings,
+                    validateOnly: request.validateOnly)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
     }
@@ -80,7 +83,9 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let request = request.message
         return try await answer {
             try RequestChecks.topicName(request.name)
-            let topic = try await scope.broker(for: .alterConfigs, onTopic: request.name)
+            let change = AuditChange.configureTopic(set: request.set, reset: request.reset)
+            let topic = try await scope.recording(change)
+                .broker(for: .alterConfigs, onTopic: request.name)
                 .configureTopic(request.name, set: request.set, reset: request.reset)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
@@ -93,7 +98,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let name = request.message.name
         return try await answer {
             try RequestChecks.topicName(name)
-            try await scope.broker(for: .delete, onTopic: name).deleteTopic(name)
+            try await scope.recording(.deleteTopic).broker(for: .delete, onTopic: name)
+                .deleteTopic(name)
             return Cordwood_V1_DeleteTopicResponse()
         }
     }
@@ -114,7 +120,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let scope = serviceContext.scope(of: request.metadata, context)
         let request = request.message
         return try await answer {
-            let admin = TopicDefaultsAdmin(try scope.broker(for: .alterConfigs))
+            let change = AuditChange.configureTopicDefaults(set: request.set, reset: request.reset)
+            let admin = TopicDefaultsAdmin(try scope.recording(change).broker(for: .alterConfigs))
             try await admin.configure(set: request.set, reset: request.reset)
             return .with { $0.defaults = Cordwood_V1_TopicDefaults(admin) }
         }
@@ -130,7 +137,10 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
                 $0.topic = request.message.topic
                 $0.partition = request.message.partition
             }
-            let partition = try RequestChecks.partition(name, in: scope, for: .delete)
+            let change = AuditChange.deleteRecords(
+                partition: name.partition, before: request.message.beforeOffset)
+            let partition = try RequestChecks.partition(
+                name, in: scope.recording(change), for: .delete)
             if let leader = try broker.leader(of: partition, for: request.metadata) {
                 return try await serviceContext.relay.pass(request, context, in: scope, to: leader)
             }

@@ -101,6 +101,7 @@ public final class Node: Service, Sendable {
                 }
             }
             if parts.cluster == nil {
+                try await parts.broker.prepareAccess()
                 try await createBookTopic(settings.bookTopic, in: parts.broker)
             }
             node = try await listen(parts)

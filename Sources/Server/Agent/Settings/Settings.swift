@@ -244,6 +244,7 @@ extension Settings {
         var broker = BrokerSettings()
         broker.nodeID = nodeID
         broker.administrators = administrators
+        broker.usesDistinguishedNames = tls.principal == .dn
         broker.topicDefaults = topicDefaults
         broker.partitionCountDefault = partitionCountDefault
         broker.diskLowBytes = UInt64(disk.lowBytes)

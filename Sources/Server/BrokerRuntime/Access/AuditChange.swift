@@ -114,6 +114,12 @@ public struct AuditChange: Sendable {
         return AuditChange(parts.isEmpty ? "no settings" : parts.joined(separator: "; "))
     }
 
+    /// Sets and resets the cluster's topic defaults.
+    public static func configureTopicDefaults(set: [String: String], reset: [String]) -> AuditChange
+    {
+        AuditChange(configureTopic(set: set, reset: reset).items) { "topic defaults: \($0)" }
+    }
+
     /// Deletes a topic.
     public static let deleteTopic = AuditChange("delete topic")
 
@@ -177,7 +183,7 @@ public struct AuditChange: Sendable {
     ///
     /// The value of an unknown one is hidden, since it could be a secret.
     private static func fields(of settings: [String: String]) -> [(String, String?)] {
-        let known = TopicSettings.names + TopicSettings.facts.map(\.name) + ["replicas"]
+        let known = TopicDefaults.names + TopicSettings.facts.map(\.name) + ["replicas"]
         return settings.sorted { $0.key < $1.key }.map {
             ($0.key, known.contains($0.key) ? $0.value : "***")
         }

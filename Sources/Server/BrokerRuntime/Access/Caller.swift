@@ -23,8 +23,7 @@ public final class Caller: Sendable {
     private struct Answers {
         /// The version of the rules that gave the answers.
         var version: UInt64
-        var operations: [ExactResource: OperationSet] = [:]
-        var mayWriteToAnyTopic: Bool?
+        var operations: [Resource: OperationSet] = [:]
     }
 
     /// The most resources with an answer that is kept.
@@ -54,9 +53,8 @@ public final class Caller: Sendable {
 
     /// The operations that the rules permit on a resource, whatever their mode.
     func permittedOperations(on resource: Resource, by rules: AccessRules) -> OperationSet {
-        let key = ExactResource(resource: resource)
         let known = answers.withLock { answers in
-            answers.version == rules.version ? answers.operations[key] : nil
+            answers.version == rules.version ? answers.operations[resource] : nil
         }
         if let known { return known }
         let operations = rules.permittedOperations(on: resource, principal, from: host)
@@ -65,37 +63,8 @@ public final class Caller: Sendable {
             if answers.version != rules.version || answers.operations.count >= Self.answersMax {
                 answers = Answers(version: rules.version)
             }
-            answers.operations[key] = operations
+            answers.operations[resource] = operations
         }
         return operations
     }
-
-    /// Whether the rules permit to write to at least one topic, whatever their mode.
-    func mayWriteToAnyTopic(by rules: AccessRules) -> Bool {
-        let known = answers.withLock { answers in
-            answers.version == rules.version ? answers.mayWriteToAnyTopic : nil
-        }
-        if let known { return known }
-        let answer = rules.permitsAny(.write, of: .topic, principal, from: host)
-        answers.withLock { answers in
-            if answers.version != rules.version { answers = Answers(version: rules.version) }
-            answers.mayWriteToAnyTopic = answer
-        }
-        return answer
-    }
-}
-
-/// A resource that is equal if all bytes of its name are.
-///
-/// Swift's `==` takes two spellings of one Unicode character as equal, but groups with such names are
-/// different ones.
-struct ExactResource: Hashable {
-    var resource: Resource
-
-    static func == (left: ExactResource, right: ExactResource) -> Bool {
-        left.resource.kind == right.resource.kind
-            && left.resource.name.isIdentical(to: right.resource.name)
-    }
-
-    func hash(into hasher: inout Hasher) { hasher.combine(resource) }
 }

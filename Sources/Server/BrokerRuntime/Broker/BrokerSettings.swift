@@ -39,6 +39,8 @@ public struct BrokerSettings: Sendable, Equatable {
     public var leaderPauseMilliseconds: Int64 = 60_000
     /// The principals that are asked no access rules.
     public var administrators: Administrators = .none
+    /// Whether the principal of a certificate is its distinguished name.
+    public var usesDistinguishedNames = false
     /// How clients may connect without TLS, for reports.
     public var plaintext: ServerReport.Plaintext = .refused
     /// The settings of the consumer group coordinator.

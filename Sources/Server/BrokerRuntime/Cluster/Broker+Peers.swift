@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import AccessCore
 internal import Bytes
 public import ClusterCore
 public import Faults
@@ -243,10 +242,7 @@ extension Broker {
         try await changes.run { () throws(Fault) in
             let state = self.threads.cluster.current
             if self.serverNumber == ClusterState.founder, state.clusterID == nil {
-                if state.revision == 0, self.settings.administrators != Administrators.none {
-                    // First, so that no crash leaves a cluster without rules.
-                    try self.change(.access(.setMode(.enforce)))
-                }
+                try self.enforceRulesIfNew()
                 try self.change(.server(.found(store: store, name: name)))
             }
             try self.change(.server(.start(self.serverNumber, start)))
@@ -261,6 +257,7 @@ extension Broker {
                 try self.change(.topic(.setDefaults(self.settings.configuredDefaults.entries)))
             }
         }
+        warnIfRulesAreNotEnforced()
         // Clients may ask any server for replicas on this one.
         await waitForFollowers()
         try await prepareGroups()
