@@ -15,9 +15,10 @@ package struct CertificateVerifier: Sendable {
         case server
     }
 
+    /// The store with all certificates, followed by stores with one certificate of each name.
+    ///
     /// BoringSSL tries only the first trusted certificate that fits an issuer's name, which may be
-    /// the expired predecessor of a renewed CA. So the store with all certificates is followed by
-    /// stores with one certificate of each name.
+    /// the expired predecessor of a renewed CA.
     private let stores: [Store]
 
     /// Creates a verifier that trusts these certificates.

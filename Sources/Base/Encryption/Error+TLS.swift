@@ -55,6 +55,9 @@ extension Error {
             "PEER_DID_NOT_RETURN_A_CERTIFICATE": "the client showed no certificate",
             "NO_COMMON_SIGNATURE_ALGORITHMS": "the client does not support the server's key type",
             "WRONG_SIGNATURE_TYPE": "the client's key type or signature algorithm is not supported",
+            "KEY_USAGE_BIT_INCORRECT": """
+            the client's certificate is not for clients: it lacks the key usage digitalSignature
+            """,
             "UNSUPPORTED_ALGORITHM": "the client's key type is not supported",
             "HTTP_REQUEST": plaintext,
             "HTTPS_PROXY_REQUEST": plaintext,
