@@ -28,7 +28,8 @@ wait
 def test_a_test_that_hangs_is_named_and_ends_with_all_that_it_started(tmp_path):
     for folder in ("scripts", ".venv/bin", "bin"):
         (tmp_path / folder).mkdir(parents=True)
-    shutil.copy(ROOT / "scripts/test", tmp_path / "scripts/test")
+    for script in ("scripts/test", "scripts/processes.sh"):
+        shutil.copy(ROOT / script, tmp_path / script)
     programs = {"scripts/install-tools": "#!/bin/bash\n", "bin/swift": SWIFT,
                 "bin/cordwoodPackageTests.xctest": TESTS,
                 ".venv/bin/python": f"#!/bin/bash\nexec {sys.executable} \"$@\"\n"}

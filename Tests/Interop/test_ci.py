@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`.ci/run` and `.ci/soak` select, order and count their stages. All tools are stand-ins."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from clients import ROOT
+
+# Records its call, and fails if the call matches the pattern in FAIL.
+STAND_IN = """#!/bin/bash
+call="${0##*/} $*"
+echo "SEED=${SEED:-} ${call% }" >>"$CALLS"
+status=0
+[[ -z ${FAIL:-} || ! $call =~ $FAIL ]] || status=1
+[ "${0##*/}" != test ] || echo "$((100 - 3 * status)) passed, $((3 * status)) failed"
+exit "$status"
+"""
+TOOLS = ["bin/swift", "bin/promtool", ".venv/bin/python", ".venv/bin/buf", "Benchmarks/run",
+         ".build/debug/cordwood", ".build/debug/simulate",
+         ".build/debug/cordwoodPackageTests.xctest", ".build/planted-bugs/release/simulate"]
+
+
+@pytest.fixture
+def ci(tmp_path):
+    """Runs a script in a copy of .ci. Returns its exit status, its lines and the tools' calls."""
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    scripts = [f"scripts/{path.name}" for path in (ROOT / "scripts").iterdir()
+               if path.is_file() and os.access(path, os.X_OK)]
+    for name in TOOLS + scripts:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(STAND_IN)
+        (tmp_path / name).chmod(0o755)
+    shutil.copy(ROOT / "scripts/processes.sh", tmp_path / "scripts")
+    calls = tmp_path / "calls"
+
+    def run(command, **variables):
+        calls.write_text("")
+        result = subprocess.run(
+            ["bash", *f".ci/{command}".split()], cwd=tmp_path, text=True, timeout=300,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            env={"PATH": f"{tmp_path}/bin:{os.defpath}", "CALLS": str(calls), **variables})
+        return result.returncode, result.stdout.splitlines(), calls.read_text().splitlines()
+
+    return run
+
+
+def stages(lines, result="ok"):
+    return [line.split()[1] for line in lines if line.startswith(f"{result} ")]
+
+
+def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
+    status, lines, calls = ci("run")
+    assert status == 0
+    assert lines[-1] == f"{100 + len(stages(lines)) - 1} passed, 0 failed"
+    assert {"SEED=1 test", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1", "SEED=1 hunt 500",
+            "SEED=1 lint", "SEED=1 check-promises",
+            "SEED=6874610682 simulate gossip --seed 6874610682"} <= set(calls)
+    assert not [call for call in calls if re.search(r" (fuzz|check-model)\b", call)]
+    assert sorted(ci("run")[2]) == sorted(calls)
+
+
+@pytest.mark.parametrize("command, stage, next_command", [
+    ("^lint", "lint", "swift build"), ("^swift build", "build", "generate-docs"),
+    ("^generate-docs", "generated-docs", "planted-bugs")])
+def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_command):
+    status, lines, calls = ci("run", FAIL=command)
+    assert (status, stages(lines, "FAIL")) == (1, [stage])
+    assert lines[-1].endswith(" passed, 1 failed")
+    assert not [call for call in calls if next_command in call or call == "SEED=1 test"]
+
+
+@pytest.mark.parametrize("command, stage, count", [
+    ("^test", "tests", 3), ("^hunt 500 gossip", "gossip", 1), ("6874610682", "failed-seeds", 1),
+    ("^simulate cluster --seed 7", "determinism", 1)])
+def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, command, stage, count):
+    status, lines, _ = ci("run", FAIL=command)
+    assert (status, stages(lines, "FAIL")) == (1, [stage])
+    assert "packages" in stages(lines)
+    assert f"      repeat with: SEED=1 .ci/run {stage}" in lines
+    assert lines[-1].endswith(f" passed, {count} failed")
+
+
+@pytest.mark.parametrize("command, expected", [
+    ("run lint", ["tools", "lint"]), ("run chaos", ["tools", "build", "chaos"]),
+    ("soak gossip-figures", ["tools", "optimized-build", "gossip-figures"])])
+def test_a_named_stage_runs_with_its_prerequisites_only(ci, command, expected):
+    status, lines, _ = ci(command)
+    assert (status, stages(lines)) == (0, expected)
+
+
+def test_the_quick_gate_makes_no_optimized_build(ci):
+    status, _, calls = ci("run quick")
+    assert status == 0
+    assert {"SEED=1 test quick", "SEED=1 simulate --seed 1 --count 50"} <= set(calls)
+    assert not [call for call in calls if "planted-bugs" in call]
+
+
+@pytest.mark.parametrize("command, variables", [
+    ("run lnit", {}), ("run", {"SEED": "-1"}), ("soak", {"SOAK_MINUTES": "0"}),
+    ("soak chaos", {"CHAOS_MINUTES": "1m"})])
+def test_invalid_arguments_are_rejected_before_anything_runs(ci, command, variables):
+    status, _, calls = ci(command, **variables)
+    assert (status, calls) == (64, [])
+
+
+def test_the_soak_draws_a_seed_for_each_run(ci):
+    assert len({ci("soak model")[2][-1] for _ in range(3)}) > 1
+
+
+def test_the_soak_continues_with_the_next_seeds_until_a_batch_fails(ci, tmp_path):
+    (tmp_path / "scripts/hunt").write_text(STAND_IN.replace('exit "$status"', '[ "$SEED" != 407 ]'))
+    status, lines, calls = ci("soak clusters chaos", SEED="7", CHAOS_MINUTES="0.5")
+    assert (status, stages(lines, "FAIL")) == (1, ["clusters"])
+    assert calls[-4:] == ["SEED=7 hunt 200", "SEED=207 hunt 200", "SEED=407 hunt 200",
+                          "SEED=7 chaos --minutes 0.5"]
+
+
+def test_a_timed_stage_of_the_soak_ends_after_its_duration(ci):
+    status, lines, _ = ci("soak power-cuts", POWER_CUTS_MINUTES="0.01", SOAK_MINUTES="60")
+    assert (status, lines[-1]) == (0, "3 passed, 0 failed")
