@@ -163,8 +163,8 @@ extension ClusterSurvey {
                 ClusterProblem(
                     .replicasFailed,
                     "\(name(server)) takes no records of \(Self.list(names)): \(failure.reason)",
-                    remedy:
-                        "Restart the server, which recovers the replicas; its log has the rest.",
+                    remedy: "Restart the server, which recovers the replicas; its log has the "
+                        + "details. If damage remains, replace the server: see docs/durability.md.",
                     servers: [server]))
         }
         if !report.gossipTrouble.isEmpty {

@@ -60,6 +60,18 @@ struct FakeTopicService: Cordwood_V1_TopicService.SimpleServiceProtocol {
         throw FakeLog.failure(.unknownSetting, .invalidArgument, "no such setting")
     }
 
+    func getTopicDefaults(
+        request: Cordwood_V1_GetTopicDefaultsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_GetTopicDefaultsResponse {
+        .init()
+    }
+
+    func configureTopicDefaults(
+        request: Cordwood_V1_ConfigureTopicDefaultsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_ConfigureTopicDefaultsResponse {
+        .init()
+    }
+
     func deleteTopic(
         request: Cordwood_V1_DeleteTopicRequest, context: ServerContext
     ) async throws -> Cordwood_V1_DeleteTopicResponse {
