@@ -9,7 +9,7 @@ from clients import ROOT
 
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from promises import command_line, pages, swift_api  # noqa: E402
+from promises import command_line, http_api, metrics, pages, swift_api  # noqa: E402
 
 
 @pytest.mark.parametrize("released, today, is_kept", [
@@ -56,3 +56,42 @@ def test_a_command_may_not_need_more_than_before():
     ("1s to 1h", True), ("100ms to 60m", True), ("2s to 1h", False), ("1s to 59m", False)])
 def test_the_range_of_a_setting_may_grow(today, is_wider):
     assert pages.has_wider_range("a  takes 1s to 1h", {f"a  takes {today}"}) == is_wider
+
+
+def openapi(parameters, properties):
+    """A document with one route, whose response is a recursive type."""
+    node = {"$ref": "#/components/schemas/Node"}
+    responses = {"200": {"content": {"application/json": {"schema": node}}}}
+    return {"paths": {"/nodes": {"get": {"parameters": parameters, "responses": responses}}},
+            "components": {"schemas": {"Node": {"type": "object", "properties": {
+                "children": {"type": "array", "items": node}, **properties}}}}}
+
+
+def test_http_promises_have_the_type_of_each_nested_field():
+    sizes = {"type": "object", "additionalProperties": {"type": "integer"}}
+    assert set(http_api.documented(openapi([], {"sizes": sizes}))) == {
+        "GET /api/v1/nodes  is documented", "GET /api/v1/nodes response .  object",
+        "GET /api/v1/nodes response .children  array", "GET /api/v1/nodes response .sizes  object",
+        "GET /api/v1/nodes response .sizes.*  number"}
+
+
+@pytest.mark.parametrize("is_required", [False, True])
+def test_a_released_route_may_gain_only_optional_parameters(is_required):
+    limit = {"name": "limit", "in": "query", "required": is_required, "schema": {"type": "integer"}}
+    released, today = (set(http_api.documented(openapi(given, {}))) for given in ([], [limit]))
+    assert list(http_api.new_duties(released, today)) == (
+        ["GET /api/v1/nodes query:limit  is required"] if is_required else [])
+    assert list(http_api.new_duties(set(), today)) == []
+
+
+def test_exported_metrics_are_those_with_samples():
+    scrape = """# TYPE wait histogram
+wait_bucket{group="a\\",b=\\"",le="1"} 1
+wait_count{group="a\\",b=\\""} 1
+# TYPE idle gauge
+# TYPE idle_max gauge
+idle_max 3
+"""
+    assert set(metrics.exported(scrape)) == {
+        "wait  exported as histogram", "wait  exported with label group",
+        "idle_max  exported as gauge"}

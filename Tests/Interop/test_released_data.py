@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A data directory that a released version left behind opens, and everything in it is found.
 
-Tests/Promises/data.json says what is there. The server was killed, so the directory also needs
-recovery.
+Tests/Promises/abfd830/data.json says what is there. The server was killed, so the directory also
+needs recovery.
 """
 
 import hashlib
 import json
+import shlex
+import sys
 import tarfile
+import time
 
 import confluent_kafka
 import pytest
@@ -17,13 +20,34 @@ from clients import ROOT
 from cluster import Cluster
 from server import eventually
 
-EXPECTED = json.loads((ROOT / "Tests/Promises/data.json").read_text())
+sys.path.append(str(ROOT / "Tests/Chaos"))
+
+import clocks  # noqa: E402
+
+ARCHIVE = ROOT / "Tests/Promises/abfd830/data.tar.gz"
+EXPECTED = json.loads((ROOT / "Tests/Promises/abfd830/data.json").read_text())
+RECORD_TIME = 1_700_000_000  # Seconds since the Unix epoch.
 SECONDS = 60
 
 
 def unpack(directory):
-    with tarfile.open(ROOT / "Tests/Promises/data.tar.gz") as archive:
+    with tarfile.open(ARCHIVE) as archive:
         archive.extractall(directory / "data", filter="data")
+
+
+@pytest.fixture
+def binary(binary, tmp_path):
+    """The program with its clock set to an hour after the timestamps of the records.
+
+    The topic `payments` has a retention of seven days, so its records have expired in real time.
+    """
+    assert clocks.build(tmp_path) is None
+    clock = clocks.Clock(tmp_path / "clock")
+    clock.shift(int(RECORD_TIME + 3600 - time.time()))
+    wrapper = tmp_path / "cordwood"
+    wrapper.write_text(f'#!/bin/sh\nexec {shlex.join([*clock.wrapper(), str(binary)])} "$@"\n')
+    wrapper.chmod(0o755)
+    return wrapper
 
 
 @pytest.fixture

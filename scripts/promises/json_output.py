@@ -20,6 +20,8 @@ import tempfile
 import threading
 import time
 
+from . import cluster_output
+
 # Commands that need no server.
 LOCAL = [
     "version --json", "errors explain CW-1007 -o json", "errors list -o json",
@@ -28,7 +30,8 @@ LOCAL = [
 REMOTE = [
     "topic list -o json", "topic list -o jsonl", "topic describe trimmed -o json",
     "topic create made -o json", "topic config orders -o json",
-    "topic trim payments --before 10 --yes -o json", "produce empty --file {keys} -o json",
+    # The end offset is valid whether or not retention has deleted the records.
+    "topic trim payments --before 250 --yes -o json", "produce empty --file {keys} -o json",
     "consume orders --from start -o json", "consume orders -p 0 --count 99 -o jsonl",
     "group list -o json", "group describe billing -o json", "group describe live -o json",
     "group lag billing -o json", "group lag --all -o json", "group lag --all -o jsonl",
@@ -53,19 +56,20 @@ SECONDS = 60
 
 def commands():
     """The commands that are run, without their arguments."""
-    lines = ["dev -o json", *LOCAL, *REMOTE, *FOLLOWING, *STOPPED]
+    lines = ["dev -o json", *LOCAL, *REMOTE, *FOLLOWING, *STOPPED, cluster_output.TRACE,
+             *cluster_output.COMMANDS]
     return {name(line) for line in lines}
 
 
 def name(line):
     words = line.split()
-    has_subcommand = words[0] in ("errors", "config", "topic", "group", "members", "bench", "debug")
+    has_subcommand = words[0] not in ("dev", "version", "produce", "consume", "clients", "top")
     depth = 1 + has_subcommand + (words[:2] == ["members", "keys"])
     return " ".join(["cordwood", *words[:depth]])
 
 
-def promises(binary, archive):
-    """The type of each field, by command."""
+def promises(binary, archive, others):
+    """The type of each field, by command. `others` has the output of further command lines."""
     found = collections.defaultdict(set)
 
     def note(line, text):
@@ -80,6 +84,8 @@ def promises(binary, archive):
         with tarfile.open(archive) as data:
             data.extractall(folder / "data", filter="data")
         run_all(binary, folder, note)
+    for line, text in others.items():
+        note(line, text)
     for subject, kinds in found.items():
         # A field that is null in one place and known in another has the known type.
         for kind in kinds - {"null"} or kinds:

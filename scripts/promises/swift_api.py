@@ -75,7 +75,7 @@ class Graphs:
     def __init__(self, tree):
         build = (tree / ".build/debug").resolve()
         self.modules = build / "Modules"
-        self.own = {path.name for path in (tree / "Sources").rglob("*")
+        self.own = {path.name for path in (tree / "Sources").glob("*/*")
                     if path.is_dir() and (self.modules / f"{path.name}.swiftmodule").exists()}
         maps = [path for path in build.glob("*.build/module.modulemap")
                 if not path.parent.name.endswith("-tool.build")]
