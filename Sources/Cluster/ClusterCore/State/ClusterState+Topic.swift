@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Faults
+public import Faults
 
 extension ClusterState {
     /// A topic that exists.
@@ -43,6 +43,15 @@ extension ClusterState {
                 placements.removeLast(max(0, placements.count - newValue))
                 placements += Array(repeating: .onFounder, count: newValue - placements.count)
             }
+        }
+
+        /// The defaults with the topic's overrides.
+        ///
+        /// - Throws: For an unsupported override, which ``TopicDefaults/settings(of:)`` tolerates.
+        public func settings(over defaults: TopicSettings) throws(Fault) -> TopicSettings {
+            var settings = defaults
+            for override in overrides { try settings.set(override.name, to: override.value) }
+            return settings
         }
 
         static func check(partitionCount: Int) throws(Fault) {
