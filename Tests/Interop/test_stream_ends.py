@@ -108,9 +108,9 @@ def shorten(files, authority, seconds):
 
 def test_a_tail_ends_with_its_certificate(binary, tmp_path):
     with Site(binary, tmp_path, {}, tls=True) as site:
-        shorten(site.files("carol"), site.authority, seconds=6)
+        shorten(site.files("carol"), site.authority, seconds=20)
         connection, response = tail(site, site.first, Proof(certificate="carol"))
-        assert next(line for line in response if line.strip()) == b"event: error\n"
+        assert next(line for line in response if line.strip(b":\n")) == b"event: error\n"
         response.read()
         # The connection is still open, but no longer proves a name.
         connection.request("GET", "/api/v1/topics")
