@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import Faults
+
 /// Compares the topic defaults of the servers with each other and with the cluster's, and finds
 /// stored settings that cannot be applied.
 public struct TopicSettingsReview: Sendable {
@@ -21,9 +23,50 @@ public struct TopicSettingsReview: Sendable {
         return configured.first?.entries
     }
 
+    /// Throws if a server may ignore a change of the cluster's defaults, and so delete records that the
+    /// change is meant to keep.
+    ///
+    /// Recorded defaults show that every server has run a release that applies them, so from then on
+    /// servers may be down.
+    public func checkChange() throws(Fault) {
+        guard outdated.isEmpty else {
+            throw Fault(
+                .invalidSetting,
+                "the topic defaults cannot change while an earlier release runs on "
+                    + ClusterSurvey.list(outdated), hint: "Upgrade all servers first.")
+        }
+        guard survey.cluster.topicDefaults.isEmpty, !unknown.isEmpty else { return }
+        throw Fault(
+            .invalidSetting,
+            "all servers must be up when the topic defaults are first recorded; no response from "
+                + ClusterSurvey.list(unknown),
+            hint: "Start them with this release, or remove them from the cluster.")
+    }
+
     var problems: [ClusterProblem] {
-        (survey.cluster.topicDefaults.isEmpty ? unrecordedDefaults : differingConfigurations)
-            + unsupportedSettings
+        let defaults =
+            survey.cluster.topicDefaults.isEmpty
+            ? unrecordedDefaults : differingConfigurations + outdatedServers
+        return defaults + unsupportedSettings
+    }
+
+    /// The servers that have not reported their defaults.
+    private var unknown: [UInt32] {
+        survey.numbers.filter { survey.report(of: $0)?.topicDefaults == nil }
+    }
+
+    /// The servers that run a release which ignores the cluster's defaults.
+    private var outdated: [UInt32] { unknown.filter(survey.answers) }
+
+    private var outdatedServers: [ClusterProblem] {
+        outdated.map { server in
+            ClusterProblem(
+                .defaultsDiffer, isWarning: true,
+                "\(survey.name(server)) runs an earlier release, which applies its own "
+                    + "topics.default.* instead of the cluster's topic defaults",
+                remedy: "Upgrade it, or give it the values that cordwood topic defaults shows.",
+                servers: [server])
+        }
     }
 
     /// The names of the defaults on which servers disagree.
@@ -65,8 +108,6 @@ public struct TopicSettingsReview: Sendable {
                     servers: configured.map(\.server))
             ]
         }
-        let unknown = survey.numbers.filter { server in !configured.contains { $0.server == server }
-        }
         let hasRetention = configured.contains { _, entries in
             entries.contains { $0.name.hasPrefix("retention.") && $0.value != "-1" }
         }
@@ -75,8 +116,7 @@ public struct TopicSettingsReview: Sendable {
             ClusterProblem(
                 .defaultsDiffer, isWarning: true,
                 "the topics.default.* of \(ClusterSurvey.list(unknown)) are unknown: \(suspension)",
-                remedy: "Run this release on all servers, or set the defaults, retention included: "
-                    + command,
+                remedy: "Run this release on all servers, and remove those that are lost.",
                 servers: unknown)
         ]
     }

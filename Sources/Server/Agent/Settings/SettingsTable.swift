@@ -153,6 +153,11 @@ enum SettingsTable {
                 """),
     ]
 
+    private static let clusterDefault = """
+        Like all topics.default.*, this is recorded when a cluster is founded; after that only \
+        `cordwood topic defaults` changes it.
+        """
+
     private static let topics: [SettingDefinition] = [
         .count(
             partitionsKey, \.partitionCountDefault, in: 1...1024,
@@ -180,12 +185,13 @@ enum SettingsTable {
         .milliseconds(
             "topics.default.retention.ms", \.topicDefaults.retentionMilliseconds,
             in: 0...(36_500 * 86_400_000), isEndless: true,
-            about: "Age beyond which records are removed; -1 keeps them for ever."),
+            about: "Age beyond which records are deleted; -1 for no limit. \(clusterDefault)"),
         .sizeOrUnlimited(
             "topics.default.retention.bytes", \.topicDefaults.retentionBytes,
             in: 0...(1 << 60),
             about: """
-                Size of a partition beyond which its oldest records are removed; -1 for no limit.
+                Size of a partition beyond which its oldest records are deleted; -1 for no limit. \
+                \(clusterDefault)
                 """),
         .size(
             "topics.default.max.message.bytes", \.topicDefaults.messageBytesMax,

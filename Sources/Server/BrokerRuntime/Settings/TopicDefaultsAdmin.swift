@@ -41,6 +41,7 @@ public struct TopicDefaultsAdmin: Sendable {
         // Validates names and values, which also bounds their size.
         _ = try entries(set: changes, reset: reset)
         guard !changes.isEmpty || !reset.isEmpty else { return }
+        try TopicSettingsReview(of: await broker.survey()).checkChange()
         let request = ClusterEvent.topic(
             .configure(id: TopicID(high: 0, low: 0), set: changes, reset: Set(reset).sorted()))
         try await broker.metadata.log.partition.waitForLeadership()

@@ -131,13 +131,26 @@ struct TopicDefaultsTests {
         #expect(survey.health.problems.contains { $0.kind == .defaultsDiffer } == isReported)
     }
 
+    @Test(
+        "a change is rejected while a server may run a release that ignores it",
+        arguments: [
+            ([5, 6, 7], false, true), ([5, 5, nil], false, false), ([5, 5, nil], true, false),
+            ([5, 5], false, false), ([5, 5], true, true),
+        ] as [([Int64?], Bool, Bool)])
+    func mixedReleases(retentions: [Int64?], isRecorded: Bool, isAllowed: Bool) {
+        var state = cluster(of: 3)
+        if isRecorded { state.apply(.topic(.setDefaults(TopicDefaults().entries))) }
+        let review = TopicSettingsReview(of: Self.survey(of: state, retentions: retentions))
+        #expect(((try? review.checkChange()) != nil) == isAllowed)
+    }
+
     @Test("the status names each server whose configuration differs from the cluster's defaults")
     func differences() {
         var state = cluster(of: 3)
         state.apply(.topic(.setDefaults(Self.configured(retention: 5).entries)))
         let problems = Self.survey(of: state, retentions: [5, 6, nil]).health.problems
             .filter { $0.kind == .defaultsDiffer }
-        #expect(problems.map(\.servers) == [[2]])
+        #expect(problems.map(\.servers) == [[2], [3]])
         #expect(problems.first?.message.contains("retention.ms=6") == true)
     }
 }
