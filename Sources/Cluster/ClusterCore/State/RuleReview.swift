@@ -126,7 +126,8 @@ public struct RuleReview: Sendable {
             }
             guard !subject.isCanonical else { return nil }
             return .error(
-                "the distinguished name is not in RFC 2253 form, such as CN=shop,O=Example")
+                "the distinguished name is not in Kafka's RFC 2253 form, such as CN=shop,O=Example; "
+                    + "cordwood clients shows the exact name of a connected client")
         }
         if name.utf8.last == UInt8(ascii: "*") {
             return .warning("a * in a principal is not a wildcard, unless it stands alone")

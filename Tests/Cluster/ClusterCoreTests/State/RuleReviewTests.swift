@@ -37,6 +37,11 @@ struct RuleReviewTests {
             "2.5.4.5=#130131,CN=a+OU=b": true, "emailAddress=a@b,CN=a": false,
             "CN=intern, O=Example": false, "cn=intern": false,
             "CN=intern ,O=Example": false, "CN =intern": false, "/CN=intern/O=Example": false,
+            "CN=José,O=Müller GmbH": true, #"CN=Jos\C3\A9"#: false, #"CN=oz,O=A\=B"#: true,
+            "CN=oz,O=A=B": false, "CN=q#1": false, "CN=max;O=Example": false, #"CN="ned""#: false,
+            "1.2.840.113549.1.9.1=k@example.org,CN=kim": false, #"CN=\ \ a b\ \ "#: true,
+            ##"CN=\#a\=b\+\<c\>\;\"d\"\\,O=Example\, Inc."##: true, #"CN=a\00b"#: true,
+            "CN= intern": false, "CN=Doe, Jane": false,
         ])
     func distinguishedNames(name: String, isCanonical: Bool) {
         #expect(throws: Fault.self) { try review().check(denial(name)) }
