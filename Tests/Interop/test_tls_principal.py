@@ -6,14 +6,14 @@ import subprocess
 
 import grpc
 import pytest
-from confluent_kafka import KafkaError
+from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import (
     AclBinding, AclOperation, AclPermissionType, AdminClient, NewTopic, ResourcePatternType,
     ResourceType)
 
 from chains import PSS, SECONDS, context_of, root
 from clients import Client, status_of
-from server import Server, environment
+from server import Server, environment, eventually
 from test_admin import call
 
 # Subjects in openssl's notation, and what Java's X500Principal.getName() returns for them.
@@ -109,3 +109,17 @@ def test_names_are_formatted_as_in_kafka(server, top):
         status_of(lambda connection=connection: Client(connection).end("missing"))
     clients = json.loads(local(server, "clients", "-o", "json"))
     assert set(leaves) - {client["principal"] for client in clients} == set()
+    # The review of rules takes each of these spellings.
+    for name in leaves:
+        local(server, "acl", "deny", name, "read", "--topic", "spelled")
+
+
+def test_a_certificate_without_a_name_does_not_authenticate_a_kafka_client(make_server, top):
+    own = top.leaf("/CN=server")
+    server = make_server({"tls.cert": own.chain, "tls.key": own.key, "tls.ca": top.file,
+                          "auth.required": "true"})
+    assert kafka(server, top, top.leaf("/CN=a")).list_topics(timeout=SECONDS).topics
+    nameless = kafka(server, top, top.leaf("/CN=a/CN=b"))
+    eventually(lambda: "the certificate has no name" in server.log(), SECONDS, "the refusal")
+    with pytest.raises(KafkaException):
+        nameless.list_topics(timeout=1)

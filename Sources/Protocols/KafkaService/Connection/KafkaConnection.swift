@@ -161,6 +161,8 @@ final class KafkaConnection: ChannelDuplexHandler {
             client?.note(tlsVersion: context.pipeline.syncOperations.tlsVersion ?? "")
             if let owner = CertificateOwner(of: context.pipeline.syncOperations) {
                 caller = Caller(owner, host: caller.host)
+            } else if settings.requiresAuthentication, settings.saslMechanisms.isEmpty {
+                close(because: "authentication required: the certificate has no name, or several")
             }
         }
         context.fireUserInboundEventTriggered(event)

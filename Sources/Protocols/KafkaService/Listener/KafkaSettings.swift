@@ -19,6 +19,8 @@ public struct KafkaSettings: Sendable {
     public var saslMechanisms: [SaslMechanism] = []
     /// The time after which a client has to log in again, in milliseconds; 0 for none.
     public var saslSessionMax: Int64 = 0
+    /// Whether a client whose certificate names no principal is refused, unless it can log in.
+    public var requiresAuthentication = false
 
     /// The limit for one request, in bytes: 1 KiB to 1 GiB.
     public var requestBytesMax = 100 << 20

@@ -51,6 +51,7 @@ extension Settings {
         service.autoCreateTopics = kafka.autoCreateTopics
         service.saslMechanisms = kafka.saslMechanisms
         service.saslSessionMax = kafka.saslSessionMax
+        service.requiresAuthentication = requiresAuthentication
         service.advertised = ListenAddress(listen.kafkaAdvertise).map {
             KafkaSettings.Address(host: $0.host, port: Int32($0.port))
         }
