@@ -25,9 +25,10 @@ struct ServerReportTests {
         00000001 0001 63 0001 64
         00000001 0000000d 02 00000002 0e0f 00000001 10
         00000001 0001 65 01
+        0000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [8, 13, 19, 20, 28]
+    private static let laterCounts = [2, 10, 15, 21, 22, 30]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -60,15 +61,24 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(8))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(10))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(13))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(15))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(19))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(21))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(20))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(22))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(30))) == earlier)
+    }
+
+    @Test("ends with the topic defaults of the server's configuration")
+    func topicDefaults() {
+        var report = report
+        report.topicDefaults = [TopicOverride(name: "f", value: "g")]
+        #expect(report.encoded.suffix(8) == [0, 1, 0, 1, 0x66, 0, 1, 0x67])
+        #expect(ServerReport(report.encoded) == report)
+        #expect(ServerReport(Array(report.encoded.dropLast(8))) == self.report)
     }
 
     @Test("shortens texts that are longer than a report allows")
