@@ -112,8 +112,8 @@ struct TopicDeleteCommand: Verb {
 
     func perform(in session: Session) async throws {
         try await connection.withClient(in: session) { client in
-            let description = try await client.describeTopic(topic)
             if !yes {
+                let description = try await client.describeTopic(topic)
                 let count = description.partitions.reduce(0) { $0 + $1.recordCount }
                 try await Confirmation.ask(
                     "This deletes \(topic) and its \(HumanText.noun(count, "record")).",
