@@ -201,7 +201,13 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_SetQuotasResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
-            let (broker, quotas) = try authorize(.alterConfigs, in: scope, AuditChange.setQuotas) {
+            func named(_ quota: ClientQuota) -> ClientQuota {
+                var quota = quota
+                quota.subject.user = quota.subject.user.map(scope.principalName)
+                return quota
+            }
+            let change = { (quotas: [ClientQuota]) in AuditChange.setQuotas(quotas.map(named)) }
+            let (broker, quotas) = try authorize(.alterConfigs, in: scope, change) {
                 () throws(Fault) -> [ClientQuota] in
                 try request.message.quotas.map { message throws(Fault) in try message.quota() }
             }
@@ -209,10 +215,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             try await broker.changeQuotas(
                 quotas.map { quota in
                     // A quota that is stored for `User:alice` must stay removable.
-                    guard quota.limit > 0 || !stored.contains(quota.subject) else { return quota }
-                    var quota = quota
-                    quota.subject.user = quota.subject.user.map(scope.principalName)
-                    return quota
+                    quota.limit == 0 && stored.contains(quota.subject) ? quota : named(quota)
                 })
             return .init()
         }
