@@ -111,6 +111,8 @@ public struct RuleReview: Sendable {
 
     private func spelling(of name: String) -> Finding? {
         guard name != AccessRule.everybody, !users.contains(name) else { return nil }
+        // First, since such a name may end with an escaped space.
+        if usesDistinguishedNames, DistinguishedName(name)?.isCanonical == true { return nil }
         if name.hasOuterWhitespace { return .error("the principal begins or ends with whitespace") }
         if name.isInQuotes { return .error("the quotes are part of the principal") }
         if let type = Self.foreignTypes.first(where: {
@@ -118,13 +120,12 @@ public struct RuleReview: Sendable {
         }) {
             return .error("the prefix \(name.prefix(type.count)) is taken as part of the name")
         }
-        if let subject = DistinguishedName(name) {
+        if DistinguishedName(name) != nil {
             guard usesDistinguishedNames else {
                 return .error(
                     "the principal is a distinguished name, but tls.principal is not dn; use the "
                         + "certificate's common name or set tls.principal to dn")
             }
-            guard !subject.isCanonical else { return nil }
             return .error(
                 "the distinguished name is not in Kafka's RFC 2253 form, such as CN=shop,O=Example; "
                     + "cordwood clients shows the exact name of a connected client")

@@ -20,6 +20,19 @@ struct TopicSettingsClusterTests {
         "retention.ms": "86400000", "segment.bytes": "2097152", "segment.ms": "3600000",
     ]
 
+    private static func checkOften(_ settings: inout BrokerSettings) {
+        settings.housekeepingMilliseconds = 20
+    }
+
+    private static func expireAtOnce(_ settings: inout BrokerSettings) {
+        checkOften(&settings)
+        settings.topicDefaults.retentionMilliseconds = 1
+    }
+
+    private static func limitSize(_ settings: inout BrokerSettings) {
+        settings.topicDefaults.retentionBytes = 1 << 30
+    }
+
     /// Whether the replica on a server works with the given settings.
     private func hasApplied(_ values: [String: String], on broker: Broker) async throws -> Bool {
         var expected = TopicSettings()
@@ -73,7 +86,7 @@ struct TopicSettingsClusterTests {
     @Test(
         "a leader that has missed a raise of retention deletes nothing", arguments: [false, true])
     func staleLeader(hasEarlierController: Bool) async throws {
-        try await withCluster(3, changing: { $0.housekeepingMilliseconds = 20 }) { cluster in
+        try await withCluster(3, changing: Self.checkOften) { cluster in
             if hasEarlierController { cluster.forgetCalls(of: .committed) }
             try await cluster.waitForVotes()
             let id = TopicID(high: 7, low: 7)
@@ -119,13 +132,7 @@ struct TopicSettingsClusterTests {
 
     @Test("an unsupported stored setting suspends retention until it is reset")
     func unsupported() async throws {
-        try await withCluster(
-            3,
-            changing: {
-                $0.housekeepingMilliseconds = 20
-                $0.topicDefaults.retentionMilliseconds = 1
-            }
-        ) { cluster in
+        try await withCluster(3, changing: Self.expireAtOnce) { cluster in
             try await createOrders(in: cluster, ["max.message.bytes": "4096"])
             let first = try cluster.broker(1)
             let future = [TopicOverride(name: "a.future.setting", value: "1")]
@@ -155,8 +162,7 @@ struct TopicSettingsClusterTests {
 
     @Test("an upgraded cluster records its defaults once all servers agree")
     func adoption() async throws {
-        try await withCluster(3, changing: { $0.topicDefaults.retentionBytes = 1 << 30 }) {
-            cluster in
+        try await withCluster(3, changing: Self.limitSize) { cluster in
             try await createOrders(in: cluster)
             let first = try cluster.broker(1)
             // The state in which earlier releases leave a cluster.
