@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME, Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 
-from clients import Client, topics
+from clients import Client, logs, place, records, topics
 from cluster import SECONDS, Cluster
 from server import environment, eventually
 
@@ -218,28 +218,34 @@ def test_a_standalone_server_follows_its_own_settings(make_server):
     assert defaults_of(server.start())["retention.ms"] == "7200000"
 
 
+def succeeds(call, *arguments):
+    try:
+        call(*arguments)
+    except grpc.RpcError:
+        return False
+    return True
+
+
 def test_a_server_that_missed_the_change_deletes_nothing_when_it_returns(cluster):
     """The only replica is on a server that returns while the cluster has no controller."""
     Client(cluster.servers[1].channel()).create("missed", 3, retention_ms=3_600_000, replicas=1)
     owner = cluster.leader("missed", 0)
     others = [server for number, server in cluster.servers.items() if number != owner]
-    cluster.servers[owner].kill()
+    eventually(lambda: run(cluster.servers[owner], "topic", "config", "missed").returncode == 0,
+               SECONDS, "that the server knows the topic")
+    # A crash could also lose the server's knowledge that the topic is committed.
+    assert cluster.servers[owner].stop() == 0
 
-    def is_raised():
-        try:
-            configure(others[0], "missed", {"retention.ms": "-1"})
-        except grpc.RpcError:
-            return False
-        return True
-    eventually(is_raised, SECONDS, "that retention is raised")
+    eventually(lambda: succeeds(configure, others[0], "missed", {"retention.ms": "-1"}),
+               SECONDS, "that retention is raised")
     for server in others:
         server.kill()
     returned = cluster.servers[owner].start()
     # By the settings that this server knows, these records have expired.
-    producer = Producer({"bootstrap.servers": returned.kafka})
-    for _ in range(100):
-        producer.produce("missed", b"x", partition=0, timestamp=1000)
-    assert producer.flush(SECONDS) == 0
+    request = logs.ProduceRequest(
+        partition=place("missed"), records=[records.Record(value=b"x", timestamp_ms=1000)] * 100)
+    client = Client(returned.channel())
+    eventually(lambda: succeeds(client.log.Produce, request, SECONDS), SECONDS, "the append")
     eventually(lambda: "retention is paused" in returned.log(), 2 * SECONDS, "the warning")
 
     for server in others:
