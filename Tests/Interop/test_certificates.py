@@ -120,3 +120,14 @@ def test_commands_work_inside_the_folder_and_save_keeps_a_certificate(binary, ce
     assert file.read_bytes() == before
     assert run("billing").returncode == 0
     assert (cert.folder / "billing-client.pem").exists() and not (cert.folder / "certs").exists()
+
+
+def test_a_new_authority_does_not_replace_one_in_the_current_directory(binary, tmp_path):
+    def create(*arguments):
+        subprocess.run([binary, "cert", "ca", *arguments], cwd=tmp_path, check=True, timeout=60)
+
+    create("--dir", ".")
+    before = (tmp_path / "ca-key.pem").read_bytes()
+    create("--replace")
+    assert (tmp_path / "ca-key.pem").read_bytes() == before
+    assert (tmp_path / "certs/ca-key.pem").exists()

@@ -42,6 +42,9 @@ struct CertCACommand: Verb {
 
     func perform(in session: Session) async throws {
         let issued = try CertificateAuthority.create(name: name, days: days, now: session.now())
+        // --replace must not reach a CA in the current directory, which was not named.
+        var folder = folder
+        folder.dir = folder.named ?? "certs"
         try await folder.write(issued, as: "ca", in: session)
     }
 }

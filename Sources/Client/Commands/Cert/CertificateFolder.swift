@@ -14,7 +14,8 @@ struct CertificateFolder: ParsableArguments {
         name: .customLong("dir"),
         help: ArgumentHelp(
             """
-            Where the files are written. (default: certs, or the current directory if only that has a CA)
+            Where the files are written. (default: certs; cert server and cert client use the \
+            current directory if only that has a CA)
             """, valueName: "path"),
         completion: .directory)
     var named: String?
