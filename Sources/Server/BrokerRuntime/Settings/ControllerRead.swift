@@ -32,8 +32,14 @@ struct ControllerRead {
         guard answer.count == MemoryLayout<Int64>.size else {
             throw Fault(.unexpectedAnswer, "the controller sent an offset of \(answer.count) bytes")
         }
-        try await broker.followChanges(
-            before: Offset(answer.withUnsafeBytes { $0.bigEndian(at: 0) }), atMost: Self.timeout)
+        let end = Offset(answer.withUnsafeBytes { $0.bigEndian(at: 0) })
+        try await broker.followChanges(before: end, atMost: Self.timeout)
+        // Following stops before an unreadable event, and reports it only the next time.
+        try await broker.control.run { [broker] () throws(Fault) in
+            guard broker.metadata.log.next >= end else {
+                throw Fault(.internalError, "an event of the metadata log cannot be applied")
+            }
+        }
     }
 
     /// As the controller, confirms its leadership and returns the offset after all committed changes.
