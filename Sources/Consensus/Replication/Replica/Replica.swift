@@ -118,7 +118,8 @@ public final class Replica {
         var raftSettings = settings.raft
         raftSettings.isRelaxed = settings.syncing != .always
         raft = Raft(id: settings.id, settings: raftSettings, start: start, seed: seed ^ 0x5261_6674)
-        leadsFirst = settings.leadsFirst && raft.term == .zero && raft.lastIndex == .zero
+        leadsFirst =
+            settings.leadsFirst && raft.term == settings.initialTerm && raft.lastIndex == .zero
         if isDamaged { commitAllOfDamaged() }
     }
 
@@ -128,6 +129,10 @@ public final class Replica {
     ) throws(LogError) -> RaftStart {
         var start = RaftStart()
         start.hardState = record?.state ?? HardState()
+        // A replica that has neither voted nor stored an entry may begin in any term.
+        if start.hardState.term == .zero, log.lastIndex == .zero {
+            start.hardState.term = settings.initialTerm
+        }
         start.startIndex = log.firstIndex.previous
         start.startTerm = log.startTerm
         start.lastIndex = log.lastIndex

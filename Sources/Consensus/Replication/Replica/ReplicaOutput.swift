@@ -64,6 +64,8 @@ public struct ReplicaSettings: Sendable {
     /// Whether the replica campaigns at once if its group is new; one of them, so that the group need
     /// not wait for an election timeout.
     public var leadsFirst = false
+    /// The term before the group's first election.
+    public var initialTerm = Term.zero
     /// When the log is synced.
     public var syncing = SyncPolicy.always
     /// Whether the page cache may have been lost since an unclean shutdown.
