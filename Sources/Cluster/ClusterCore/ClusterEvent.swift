@@ -8,7 +8,7 @@ internal import Bytes
 ///  0  1  version = 1
 ///  1  1  kind: 1 created, 2 configured, 3 deleted, 4 partitions added, 5 producer ids reserved,
 ///        16… a change of servers, 32… a change of topics, 48 the whole state, 49 the same with
-///        rules and users, 64… a change of access
+///        rules and users, 50 the same with initial terms, 64… a change of access
 ///  2 16  topic id, for kinds 1 to 4
 /// 18  …  created: name, u32 partition count, settings
 ///        configured: settings
@@ -38,9 +38,6 @@ public enum ClusterEvent: Sendable, Equatable {
     case state(ClusterState)
 
     private static let version: UInt8 = 1
-    private static let stateKind: UInt8 = 48
-    /// The kind of a state with rules or users, which releases before feature level 3 cannot read.
-    private static let stateWithAccessKind: UInt8 = 49
 
     /// The event's bytes.
     public var encoded: [UInt8] {
@@ -69,19 +66,15 @@ public enum ClusterEvent: Sendable, Equatable {
         case .server(let change): change.append(to: &bytes)
         case .topic(let change): change.append(to: &bytes)
         case .access(let change): change.append(to: &bytes)
-        case .state(let state):
-            let hasAccess = state.access != AccessState()
-            bytes.append(hasAccess ? Self.stateWithAccessKind : Self.stateKind)
-            state.append(to: &bytes)
-            if hasAccess { state.access.append(to: &bytes) }
+        case .state(let state): state.append(to: &bytes)
         }
         return bytes
     }
 
     /// Decodes an event; `nil` if this version does not know it.
     public init?(_ bytes: [UInt8]) {
-        var reader = EventReader(bytes)
-        do throws(EventReader.Malformed) {
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
             guard try reader.integer(UInt8.self) == Self.version else { return nil }
             self = try Self.read(kind: try reader.integer(), &reader)
             try reader.expectEnd()
@@ -91,8 +84,8 @@ public enum ClusterEvent: Sendable, Equatable {
     }
 
     private static func read(
-        kind: UInt8, _ reader: inout EventReader
-    ) throws(EventReader.Malformed) -> ClusterEvent {
+        kind: UInt8, _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> ClusterEvent {
         switch kind {
         case 1:
             let id = try reader.topicID()
@@ -107,14 +100,13 @@ public enum ClusterEvent: Sendable, Equatable {
                 id: try reader.topicID(), partitionCount: Int(try reader.integer(UInt32.self)))
         case 5:
             let end = try reader.integer(Int64.self)
-            guard end >= 0 else { throw EventReader.Malformed() }
+            guard end >= 0 else { throw ByteReader.Malformed() }
             return .producerIDsReserved(upTo: end)
         case ServerChange.kinds: return .server(try ServerChange(kind: kind, &reader))
         case TopicChange.kinds: return .topic(try TopicChange(kind: kind, &reader))
         case AccessChange.kinds: return .access(try AccessChange(kind: kind, &reader))
-        case stateKind: return .state(try ClusterState(&reader, hasAccess: false))
-        case stateWithAccessKind: return .state(try ClusterState(&reader, hasAccess: true))
-        default: throw EventReader.Malformed()
+        case ClusterState.kinds: return .state(try ClusterState(kind: kind, &reader))
+        default: throw ByteReader.Malformed()
         }
     }
 }

@@ -22,6 +22,8 @@ public struct ClusterState: Sendable, Equatable {
     public internal(set) var topicDefaults: [TopicOverride] = []
     /// Deleted topics of which servers may still have files, ascending by id.
     public internal(set) var deletions: [Deletion] = []
+    /// The ``Topic/initialTerm`` of new topics, which is above the terms of deleted ones.
+    public internal(set) var termFloor: UInt64 = 0
     /// Access rules, users and refused keys.
     public internal(set) var access = AccessState()
     /// The first producer id that is not reserved.
@@ -42,6 +44,9 @@ public struct ClusterState: Sendable, Equatable {
         let place = position(of: name)
         return place < topics.count && topics[place].name == name ? topics[place] : nil
     }
+
+    /// The topic with an id; takes time in proportion to the number of topics.
+    public func topic(id: TopicID) -> Topic? { topics.first { $0.id == id } }
 
     /// The server with a number.
     public func server(_ number: UInt32) -> Server? {

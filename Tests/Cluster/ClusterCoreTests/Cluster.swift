@@ -16,6 +16,14 @@ func cluster(of count: Int) -> ClusterState {
 }
 
 extension ClusterState {
+    /// Records a start of a server.
+    mutating func start(_ server: UInt32, rack: String = "", level: UInt16 = knownLevel) {
+        let start = ServerStart(
+            incarnation: revision + 1, mark: 1, peersAddress: "", grpcAddress: "", kafkaAddress: "",
+            rack: rack, release: "", featureLevel: level)
+        #expect(!decide(.server(.start(server, start))).isRefused)
+    }
+
     /// Applies an event without a request id.
     mutating func decide(_ event: ClusterEvent) -> ClusterOutcome { apply(event, request: nil) }
 

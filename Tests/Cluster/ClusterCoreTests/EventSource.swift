@@ -44,7 +44,7 @@ struct EventSource {
         ServerStart(
             incarnation: number(1...9), mark: number(1...3), peersAddress: name(),
             grpcAddress: name(), kafkaAddress: "", rack: name(), release: name(),
-            featureLevel: number(0...3))
+            featureLevel: number(0...4))
     }
 
     /// Draws any event but a snapshot, with values that need not fit a state.
@@ -79,7 +79,7 @@ struct EventSource {
         case 10:
             .filesAreGone(server, of: isDrawn(outOf: 2) ? state.deleted : [topicID()])
         default:
-            isDrawn(outOf: 8) ? .giveUp([server]) : .raiseFeatureLevel(to: number(0...3))
+            isDrawn(outOf: 8) ? .giveUp([server]) : .raiseFeatureLevel(to: number(0...4))
         }
     }
 
@@ -139,7 +139,7 @@ struct EventSource {
         let assignment =
             Int(partition) < placements.count && !isDrawn(outOf: 5)
             ? placements[Int(partition)].assignment : number(1...3)
-        return switch number(0...9) {
+        return switch number(0...10) {
         case 0, 1:
             .create(
                 id: topicID(), name: name(),
@@ -154,6 +154,7 @@ struct EventSource {
                 id: id, partition: partition, assignment: assignment, replicas(on: servers))
         case 6, 7: .settle(id: id, partition: partition, assignment: assignment)
         case 8: .configure(id: id, set: settings(), reset: [name()])
+        case 9: .delete(id: id, lastTerm: number(0...UInt64.max) >> number(0...63))
         default: .setDefaults(settings())
         }
     }

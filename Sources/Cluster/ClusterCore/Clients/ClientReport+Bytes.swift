@@ -44,12 +44,12 @@ extension ClientReport {
 
     /// Decodes a report; `nil` if it is malformed.
     public init?(_ bytes: [UInt8]) {
-        var reader = EventReader(bytes)
-        do throws(EventReader.Malformed) {
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
             guard try reader.integer(UInt8.self) >= Self.version else { return nil }
-            connections = try reader.list { reader throws(EventReader.Malformed) in
+            connections = try reader.list { reader throws(ByteReader.Malformed) in
                 guard let language = Language(rawValue: try reader.integer()) else {
-                    throw EventReader.Malformed()
+                    throw ByteReader.Malformed()
                 }
                 return Connection(
                     language, from: try reader.text(),
@@ -61,7 +61,7 @@ extension ClientReport {
                     start: try reader.integer(), receivedBytes: try reader.integer(),
                     sentBytes: try reader.integer(), certificateEnd: try reader.integer())
             }
-            refusals = try reader.list { reader throws(EventReader.Malformed) in
+            refusals = try reader.list { reader throws(ByteReader.Malformed) in
                 Refusal(
                     host: try reader.text(), principal: try reader.text(),
                     reason: try reader.text(), count: try reader.integer(),

@@ -76,7 +76,7 @@ public enum AccessChange: Sendable, Equatable {
         }
     }
 
-    init(kind: UInt8, _ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
         switch kind {
         case 64: self = .addRules(try reader.rules())
         case 65: self = .removeRules(try reader.rules())
@@ -93,13 +93,13 @@ public enum AccessChange: Sendable, Equatable {
                 return
             }
             guard let known = ScramMechanism(rawValue: mechanism) else {
-                throw EventReader.Malformed()
+                throw ByteReader.Malformed()
             }
             self = .removeCredentials(user: user, known)
         case 69: self = .refuseKey(try AccessState.RefusedKey(&reader))
         case 70: self = .acceptKey(try reader.fixed(AccessState.RefusedKey.fingerprintSize))
         case 71: self = .setQuotas(try reader.quotas())
-        default: throw EventReader.Malformed()
+        default: throw ByteReader.Malformed()
         }
     }
 }
@@ -117,13 +117,13 @@ extension AccessRule {
         bytes.appendText(host)
     }
 
-    fileprivate init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let effect: Effect = try reader.code()
         let principal = try reader.text()
         let operation: Operation = try reader.code()
         let kind: ResourceKind = try reader.code()
         let isPrefix = try reader.integer(UInt8.self)
-        guard isPrefix <= 1 else { throw EventReader.Malformed() }
+        guard isPrefix <= 1 else { throw ByteReader.Malformed() }
         let pattern = Pattern(try reader.text(), isPrefix: isPrefix == 1)
         self.init(effect, principal, operation, on: kind, pattern, from: try reader.text())
     }
@@ -135,7 +135,7 @@ extension AccessState.RefusedKey {
         bytes.appendText(note)
     }
 
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         self.init(fingerprint: try reader.fixed(Self.fingerprintSize), note: try reader.text())
     }
 }
@@ -150,9 +150,9 @@ extension ClientQuota {
         bytes.appendBigEndian(limit)
     }
 
-    fileprivate init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let names = try reader.integer(UInt8.self)
-        guard names < 8 else { throw EventReader.Malformed() }
+        guard names < 8 else { throw ByteReader.Malformed() }
         let subject = QuotaSubject(
             user: names & 1 == 0 ? nil : try reader.text(),
             clientID: names & 2 == 0 ? nil : try reader.text(),
@@ -162,7 +162,7 @@ extension ClientQuota {
     }
 }
 
-extension EventReader {
+extension ByteReader {
     /// Reads a code of one byte; refuses those that this version does not know.
     mutating func code<Code: RawRepresentable<UInt8>>() throws(Malformed) -> Code {
         guard let code = Code(rawValue: try integer()) else { throw Malformed() }

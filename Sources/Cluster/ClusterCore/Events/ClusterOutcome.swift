@@ -35,8 +35,8 @@ public enum ClusterOutcome: Sendable, Equatable {
 
     /// Decodes an outcome; `nil` if the bytes are malformed.
     public init?(_ bytes: [UInt8]) {
-        var reader = EventReader(bytes)
-        do throws(EventReader.Malformed) {
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
             self = try ClusterOutcome(&reader)
             try reader.expectEnd()
         } catch {
@@ -61,20 +61,20 @@ public enum ClusterOutcome: Sendable, Equatable {
         }
     }
 
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         switch try reader.integer(UInt8.self) {
         case 0: self = .done
         case 1: self = .server(try reader.integer())
         case 2:
             let first = try reader.integer(Int64.self)
             let end = try reader.integer(Int64.self)
-            guard 0 <= first, first <= end else { throw EventReader.Malformed() }
+            guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
             self = .producerIDs(first..<end)
         case 3:
             // A newer release may have refused with a code that this one does not know.
             let code = ErrorCode(rawValue: Int(try reader.integer(UInt16.self)))
             self = .refused(Fault(code ?? .internalError, try reader.text()))
-        default: throw EventReader.Malformed()
+        default: throw ByteReader.Malformed()
         }
     }
 }

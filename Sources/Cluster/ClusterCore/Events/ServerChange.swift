@@ -81,7 +81,7 @@ public enum ServerChange: Sendable, Equatable {
         }
     }
 
-    init(kind: UInt8, _ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
         switch kind {
         case 16: self = .found(store: try reader.storeID(), name: try reader.text())
         case 17:
@@ -96,12 +96,12 @@ public enum ServerChange: Sendable, Equatable {
         case 22:
             self = .filesAreGone(
                 try reader.integer(),
-                of: try reader.list { reader throws(EventReader.Malformed) in
+                of: try reader.list { reader throws(ByteReader.Malformed) in
                     try reader.topicID()
                 })
         case 23: self = .raiseFeatureLevel(to: try reader.integer())
         case 24: self = .giveUp(try reader.servers())
-        default: throw EventReader.Malformed()
+        default: throw ByteReader.Malformed()
         }
     }
 }
@@ -116,7 +116,7 @@ extension ServerStart {
         bytes.appendBigEndian(featureLevel)
     }
 
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         self.init(
             incarnation: try reader.integer(), mark: try reader.integer(),
             peersAddress: try reader.text(), grpcAddress: try reader.text(),
@@ -126,9 +126,9 @@ extension ServerStart {
 }
 
 extension ServerMode {
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         guard let mode = ServerMode(rawValue: try reader.integer()) else {
-            throw EventReader.Malformed()
+            throw ByteReader.Malformed()
         }
         self = mode
     }

@@ -12,6 +12,7 @@ internal import Bytes
 ///  35  settle: topic id, u32 partition, u32 assignment number
 ///  36  configure: topic id, settings to set, u32 count and as many names to reset
 ///  37  set the defaults: settings
+///  38  delete: topic id, u64 highest term of its partitions
 ///
 /// replica set: list of u32 voters, list of u32 learners
 /// ```
@@ -33,8 +34,11 @@ public enum TopicChange: Sendable, Equatable {
     case configure(id: TopicID, set: [TopicOverride], reset: [String])
     /// Replaces the defaults of all topics.
     case setDefaults([TopicOverride])
+    /// Deletes a topic and raises ``ClusterState/termFloor`` above `lastTerm`, the highest term of
+    /// its partitions that the asker knows; needs ``ClusterState/epochLevel``.
+    case delete(id: TopicID, lastTerm: UInt64)
 
-    static let kinds: ClosedRange<UInt8> = 32...37
+    static let kinds: ClosedRange<UInt8> = 32...38
 
     func append(to bytes: inout [UInt8]) {
         switch self {
@@ -68,10 +72,14 @@ public enum TopicChange: Sendable, Equatable {
         case .setDefaults(let settings):
             bytes.append(37)
             bytes.appendSettings(settings)
+        case .delete(let id, let lastTerm):
+            bytes.append(38)
+            bytes.appendID(id)
+            bytes.appendBigEndian(lastTerm)
         }
     }
 
-    init(kind: UInt8, _ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
         switch kind {
         case 32:
             self = .create(
@@ -92,11 +100,12 @@ public enum TopicChange: Sendable, Equatable {
         case 36:
             self = .configure(
                 id: try reader.topicID(), set: try reader.settings(),
-                reset: try reader.list { reader throws(EventReader.Malformed) in
+                reset: try reader.list { reader throws(ByteReader.Malformed) in
                     try reader.text()
                 })
         case 37: self = .setDefaults(try reader.settings())
-        default: throw EventReader.Malformed()
+        case 38: self = .delete(id: try reader.topicID(), lastTerm: try reader.integer())
+        default: throw ByteReader.Malformed()
         }
     }
 }
@@ -107,17 +116,12 @@ extension ReplicaSet {
         bytes.appendList(learners) { $1.appendBigEndian($0) }
     }
 
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         self.init(voters: try reader.servers(), learners: try reader.servers())
     }
 }
 
-extension EventReader {
-    /// Reads a list of server numbers.
-    mutating func servers() throws(Malformed) -> [UInt32] {
-        try list { reader throws(Malformed) in try reader.integer() }
-    }
-
+extension ByteReader {
     fileprivate mutating func replicaSets() throws(Malformed) -> [ReplicaSet] {
         try list { reader throws(Malformed) in try ReplicaSet(&reader) }
     }

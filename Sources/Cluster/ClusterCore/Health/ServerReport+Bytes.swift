@@ -71,8 +71,8 @@ extension ServerReport {
 
     /// Decodes a report; `nil` if it is malformed.
     public init?(_ bytes: [UInt8]) {
-        var reader = EventReader(bytes)
-        do throws(EventReader.Malformed) {
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
             guard try reader.integer(UInt8.self) >= Self.version else { return nil }
             time = try reader.integer()
             // A later time, or one before 1970, is no clock's. Sums with these never overflow.
@@ -83,23 +83,23 @@ extension ServerReport {
             totalBytes = try reader.integer()
             lacksSeeds = try reader.flag()
             gossipTrouble = try reader.text()
-            leaderships = try reader.list { reader throws(EventReader.Malformed) in
+            leaderships = try reader.list { reader throws(ByteReader.Malformed) in
                 Leadership(
                     topic: try reader.topicID(), partition: try reader.integer(),
                     term: try reader.integer(),
-                    followers: try reader.list { reader throws(EventReader.Malformed) in
+                    followers: try reader.list { reader throws(ByteReader.Malformed) in
                         Follower(
                             server: try reader.integer(), isVoter: try reader.flag(),
                             isInSync: try reader.flag(),
                             missingCount: min(1 << 48, try reader.integer()))
                     })
             }
-            failures = try reader.list { reader throws(EventReader.Malformed) in
+            failures = try reader.list { reader throws(ByteReader.Malformed) in
                 Failure(
                     topic: try reader.topicID(), partition: try reader.integer(),
                     reason: try reader.text())
             }
-            refusals = try reader.list { reader throws(EventReader.Malformed) in
+            refusals = try reader.list { reader throws(ByteReader.Malformed) in
                 Refusal(name: try reader.text(), reason: try reader.text())
             }
             oldCopies = reader.isAtEnd ? [] : try reader.servers()
@@ -116,7 +116,7 @@ extension ServerReport {
     }
 }
 
-extension EventReader {
+extension ByteReader {
     fileprivate mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
 
     fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {

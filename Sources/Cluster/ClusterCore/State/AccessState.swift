@@ -134,15 +134,15 @@ extension AccessState {
         bytes.appendList(quotas) { $0.append(to: &$1) }
     }
 
-    init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         version = try reader.integer()
         mode = try reader.code()
         rules = try reader.rules()
-        users = try reader.list { reader throws(EventReader.Malformed) in
+        users = try reader.list { reader throws(ByteReader.Malformed) in
             User(name: try reader.text(), credentials: try reader.credentials())
         }
         decoySecret = try reader.fixed(Int(try reader.integer(UInt8.self)))
-        refusedKeys = try reader.list { reader throws(EventReader.Malformed) in
+        refusedKeys = try reader.list { reader throws(ByteReader.Malformed) in
             try RefusedKey(&reader)
         }
         quotas = try reader.quotas()
@@ -154,7 +154,7 @@ extension AccessState {
             }
             for quota in quotas { try quota.check() }
         } catch {
-            throw EventReader.Malformed()
+            throw ByteReader.Malformed()
         }
     }
 }

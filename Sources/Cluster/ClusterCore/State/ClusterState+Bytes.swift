@@ -19,14 +19,30 @@ internal import Bytes
 ///          on, u32 last settled assignment and the replica set with which the group began
 ///       …  list of deletions: topic id, list of u32 servers
 ///       …  list of answers: u128 request id, outcome
-///       …  of kind 49 only: u64 version of access, u8 mode, list of rules, list of users: text name,
+///       …  from kind 49 on: u64 version of access, u8 mode, list of rules, list of users: text name,
 ///          credentials; u8 0, or 32 and the secret; list of refused keys; list of quotas; each as in
 ///          AccessChange
+///       …  from kind 50 on: u64 term floor; for each topic, in the order above, u64 initial term
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
+    static let kinds = plainKind...termsKind
+    private static let plainKind: UInt8 = 48
+    /// The kind with rules or users, which releases before feature level 3 cannot read.
+    private static let accessKind: UInt8 = 49
+    /// The kind with initial terms, which releases before feature level 4 cannot read.
+    private static let termsKind: UInt8 = 50
+
+    /// The oldest kind that can hold the state.
+    private var kind: UInt8 {
+        if termFloor > 0 || topics.contains(where: { $0.initialTerm > 0 }) { return Self.termsKind }
+        return access == AccessState() ? Self.plainKind : Self.accessKind
+    }
+
     func append(to bytes: inout [UInt8]) {
+        let kind = kind
+        bytes.append(kind)
         bytes.appendBigEndian(revision)
         bytes.appendBigEndian(clusterID?.rawValue ?? 0)
         bytes.appendBigEndian(lastServer)
@@ -48,10 +64,15 @@ extension ClusterState {
             bytes.appendBigEndian(answer.request.rawValue)
             answer.outcome.append(to: &bytes)
         }
+        if kind >= Self.accessKind { access.append(to: &bytes) }
+        if kind >= Self.termsKind {
+            bytes.appendBigEndian(termFloor)
+            for topic in topics { bytes.appendBigEndian(topic.initialTerm) }
+        }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
-    init(_ reader: inout EventReader, hasAccess: Bool) throws(EventReader.Malformed) {
+    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
         revision = try reader.integer()
         let founder = try reader.storeID()
         lastServer = try reader.integer()
@@ -59,26 +80,30 @@ extension ClusterState {
         featureLevel = try reader.integer()
         producerIDsEnd = try reader.integer()
         topicDefaults = try reader.settings()
-        servers = try reader.list { reader throws(EventReader.Malformed) in try Server(&reader) }
-        topics = try reader.list { reader throws(EventReader.Malformed) in
+        servers = try reader.list { reader throws(ByteReader.Malformed) in try Server(&reader) }
+        topics = try reader.list { reader throws(ByteReader.Malformed) in
             let id = try reader.topicID()
             let name = try reader.text()
             let overrides = try reader.settings()
-            let placements = try reader.list { reader throws(EventReader.Malformed) in
+            let placements = try reader.list { reader throws(ByteReader.Malformed) in
                 try Placement(&reader)
             }
             return Topic(id: id, name: name, placements: placements, overrides: overrides)
         }
-        deletions = try reader.list { reader throws(EventReader.Malformed) in
+        deletions = try reader.list { reader throws(ByteReader.Malformed) in
             Deletion(id: try reader.topicID(), unconfirmed: try reader.servers())
         }
-        answers = try reader.list { reader throws(EventReader.Malformed) in
+        answers = try reader.list { reader throws(ByteReader.Malformed) in
             Answer(
                 request: ClusterEvent.RequestID(rawValue: try reader.integer()),
                 outcome: try ClusterOutcome(&reader))
         }
-        if hasAccess { access = try AccessState(&reader) }
-        guard flaw == nil else { throw EventReader.Malformed() }
+        if kind >= Self.accessKind { access = try AccessState(&reader) }
+        if kind >= Self.termsKind {
+            termFloor = try reader.integer()
+            for place in topics.indices { topics[place].initialTerm = try reader.integer() }
+        }
+        guard flaw == nil else { throw ByteReader.Malformed() }
     }
 }
 
@@ -94,19 +119,19 @@ extension ClusterState.Server {
         start?.append(to: &bytes)
     }
 
-    fileprivate init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         number = try reader.integer()
         store = try reader.storeID()
         name = try reader.text()
         mode = try ServerMode(&reader)
         let first = try reader.integer(Int64.self)
         let end = try reader.integer(Int64.self)
-        guard 0 <= first, first <= end else { throw EventReader.Malformed() }
+        guard 0 <= first, first <= end else { throw ByteReader.Malformed() }
         producerIDs = first..<end
         switch try reader.integer(UInt8.self) {
         case 0: start = nil
         case 1: start = try ServerStart(&reader)
-        default: throw EventReader.Malformed()
+        default: throw ByteReader.Malformed()
         }
     }
 }
@@ -124,13 +149,13 @@ extension Placement {
         first.append(to: &bytes)
     }
 
-    fileprivate init(_ reader: inout EventReader) throws(EventReader.Malformed) {
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         let assignment = try reader.integer(UInt32.self)
-        let replicas = try reader.list { reader throws(EventReader.Malformed) in
+        let replicas = try reader.list { reader throws(ByteReader.Malformed) in
             let server = try reader.integer(UInt32.self)
             let assignment = try reader.integer(UInt32.self)
             guard let role = Role(rawValue: try reader.integer()) else {
-                throw EventReader.Malformed()
+                throw ByteReader.Malformed()
             }
             return Replica(server: server, assignment: assignment, role: role)
         }

@@ -55,6 +55,9 @@ extension ClusterState {
                 return "the settings of \(topic.name) are sorted and their names differ"
             }
         }
+        guard termFloor <= Self.termFloorMax,
+            topics.allSatisfy({ $0.initialTerm <= Self.termFloorMax })
+        else { return "topics begin in a term up to \(Self.termFloorMax)" }
         guard topicDefaults.count <= Topic.overridesMax, topicDefaults.map(\.name).isAscending
         else { return "the defaults are sorted and their names differ" }
         return nil

@@ -25,8 +25,10 @@ extension ClusterState {
     public static let movingLevel: UInt16 = 1
     /// The feature level from which the metadata log begins with a snapshot.
     public static let compactingLevel: UInt16 = 2
+    /// The feature level from which leader epochs of a new topic begin above those of deleted ones.
+    public static let epochLevel: UInt16 = 4
     /// The highest feature level that this release knows.
-    public static let knownLevel = accessLevel
+    public static let knownLevel = epochLevel
 
     /// The most servers of a cluster.
     public static let serversMax = 1000

@@ -11,6 +11,11 @@ extension ClusterState {
         public internal(set) var placements: [Placement]
         /// Settings that were set for this topic, sorted by name.
         public var overrides: [TopicOverride]
+        /// The term of each partition before its first election.
+        ///
+        /// Kafka clients ignore a leader whose epoch is below one that they have seen under the
+        /// topic's name, so a re-created topic must not begin at 0 again.
+        public internal(set) var initialTerm: UInt64 = 0
 
         /// The most partitions of a topic.
         ///

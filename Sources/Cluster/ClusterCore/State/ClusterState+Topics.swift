@@ -5,6 +5,11 @@ internal import Faults
 
 // Decisions on changes of topics. Each change is complete, or throws and leaves the state as it was.
 extension ClusterState {
+    /// The highest term floor: Kafka's leader epochs are i32, and a topic needs room for elections.
+    static let termFloorMax: UInt64 = 1 << 30
+    /// The allowance for elections that the asker of a deletion had not heard of.
+    private static let termMargin: UInt64 = 16
+
     mutating func decide(_ change: TopicChange) throws(Fault) -> ClusterOutcome {
         switch change {
         case .create(let id, let name, let partitions, let settings):
@@ -26,6 +31,7 @@ extension ClusterState {
         case .setDefaults(let settings):
             try Topic.check(settings)
             topicDefaults = [TopicOverride]().merged(set: settings)
+        case .delete(let id, let lastTerm): try deleteTopic(id, lastTerm: lastTerm)
         }
         return .done
     }
@@ -42,12 +48,26 @@ extension ClusterState {
         deletions.insert(deletion, at: deletions.partitionPoint { $0.id < id })
     }
 
+    private mutating func deleteTopic(_ id: TopicID, lastTerm: UInt64) throws(Fault) {
+        guard featureLevel >= Self.epochLevel else {
+            throw Fault(
+                .invalidArgument,
+                "this deletion needs feature level \(Self.epochLevel), and the cluster uses "
+                    + "\(featureLevel)")
+        }
+        // The asker may have heard of no election at all.
+        let term = max(lastTerm, topics[try place(of: id)].initialTerm)
+        try deleteTopic(id)
+        let wraps = term > Self.termFloorMax - Self.termMargin
+        termFloor = wraps ? 0 : max(termFloor, term + Self.termMargin)
+    }
+
     private mutating func create(
         _ id: TopicID, _ name: String, _ partitions: [ReplicaSet], _ settings: [TopicOverride]
     ) throws(Fault) {
         try TopicName.check(name)
         // Tools that create a missing topic expect this error before any other.
-        guard topic(name) == nil else {
+        guard self.topic(name) == nil else {
             throw Fault(.topicExists, "there is a topic \(name) already")
         }
         guard !topics.contains(where: { $0.id == id }), !deletions.contains(where: { $0.id == id })
@@ -55,11 +75,11 @@ extension ClusterState {
         try Topic.check(partitionCount: partitions.count)
         try Topic.check(settings)
         try check(partitions)
-        topics.insert(
-            Topic(
-                id: id, name: name, placements: partitions.map(Placement.init),
-                overrides: [TopicOverride]().merged(set: settings)),
-            at: position(of: name))
+        var topic = Topic(
+            id: id, name: name, placements: partitions.map(Placement.init),
+            overrides: [TopicOverride]().merged(set: settings))
+        topic.initialTerm = termFloor
+        topics.insert(topic, at: position(of: name))
     }
 
     private mutating func addPartitions(

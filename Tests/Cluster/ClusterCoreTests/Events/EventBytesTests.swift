@@ -79,6 +79,7 @@ struct EventBytesTests {
             "0124" + idBytes + settings + "00000001" + "000161"
         ),
         (.topic(.setDefaults([override])), "0125" + settings),
+        (.topic(.delete(id: id, lastTerm: 258)), "0126" + idBytes + "0000000000000102"),
         (
             .access(.addRules([rule, AccessRule(.deny, "*", .all, on: .cluster, .literal("c"))])),
             "0140" + "00000002" + ruleBytes + "02" + "00012a" + "02" + "04" + "00" + "000163"
@@ -108,7 +109,41 @@ struct EventBytesTests {
         ),
         (.state(snapshot), snapshotBytes),
         (.state(snapshotWithAccess), snapshotWithAccessBytes),
+        (.state(snapshotWithTerms), snapshotWithTermsBytes),
     ]
+
+    /// A state with a topic that was created between two deletions.
+    static let snapshotWithTerms: ClusterState = {
+        var state = ClusterState()
+        var start = start
+        start.featureLevel = 4
+        state.apply(.server(.found(store: store, name: "a")))
+        state.apply(.server(.start(1, start)))
+        state.apply(.server(.raiseFeatureLevel(to: 4)))
+        let gone = TopicID(high: 0, low: 9)
+        for lastTerm in [1, 32] as [UInt64] {
+            state.apply(.topicCreated(id: gone, name: "u", partitionCount: 1, settings: []))
+            state.apply(.topic(.delete(id: gone, lastTerm: lastTerm)))
+            state.apply(.server(.filesAreGone(1, of: [gone])))
+            state.apply(.topicCreated(id: id, name: "t", partitionCount: 1, settings: []))
+        }
+        return state
+    }()
+
+    static let snapshotWithTermsBytes = [
+        "0132", "000000000000000a", idBytes, "00000001", "0004", "0000000000000000", "0000",
+        // Servers
+        "00000001", "00000001", idBytes, "000161", "00", "0000000000000000", "0000000000000000",
+        "01", String(startBytes.dropLast(4)), "0004",
+        // Topics
+        "00000001", idBytes, "000174", "0000",
+        "00000001", "00000001", "00000001", "00000001", "00000001", "01",
+        // No deletions, answers or access
+        "00000000", "00000000",
+        "0000000000000000", "00", "00000000", "00000000", "00", "00000000", "00000000",
+        // The floor, and the topic's initial term
+        "0000000000000030", "0000000000000011",
+    ].joined()
 
     static let rule = AccessRule(
         .allow, "bob", .read, on: .topic, .prefixed("o"), from: "10.0.0.0/8")
@@ -212,7 +247,7 @@ struct EventBytesTests {
             #expect(ClusterEvent(bytes + [0]) == nil)
             #expect(ClusterEvent([2] + bytes.dropFirst()) == nil)
         }
-        for kind in [0, 6, 15, 24, 31, 38, 47, 49, 50, 63, 71, 255] as [UInt8] {
+        for kind in [0, 6, 15, 24, 31, 39, 47, 49, 51, 63, 71, 255] as [UInt8] {
             #expect(ClusterEvent([1, kind]) == nil)
         }
         #expect(ClusterEvent([1, 5, 0xff, 0, 0, 0, 0, 0, 0, 0]) == nil, "a negative producer id")
