@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import DequeModule
+public import DequeModule
 
 #if canImport(Glibc)
-    internal import Glibc
+    public import Glibc
 #elseif canImport(Darwin)
-    internal import Darwin
+    public import Darwin
 #endif
 
 /// A queue on which a dedicated thread waits for work.
 ///
 /// `@unchecked Sendable`: the elements are touched only while the mutex is held. A `Mutex` cannot
-/// be waited on, so this is the system's mutex with its condition variable.
-final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
-    private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-    private let condition: UnsafeMutablePointer<pthread_cond_t>
-    private var elements: Deque<Element> = []
-    private var isClosed = false
-    private var waiting = 0
+/// be waited on, so this is the system's mutex with its condition variable. Appends pass through
+/// here, so the calls are inlinable and get specialized in other modules.
+@usableFromInline
+package final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
+    @usableFromInline let mutex: UnsafeMutablePointer<pthread_mutex_t>
+    @usableFromInline let condition: UnsafeMutablePointer<pthread_cond_t>
+    @usableFromInline var elements: Deque<Element> = []
+    @usableFromInline var isClosed = false
+    @usableFromInline var waiting = 0
 
-    init() {
+    package init() {
         mutex = .allocate(capacity: 1)
         condition = .allocate(capacity: 1)
         mutex.initialize(to: pthread_mutex_t())
@@ -46,7 +48,8 @@ final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     /// - Parameter canWait: Whether to leave a thread asleep that waits in ``takeAll(waiting:)``, until
     ///   another element comes or its time is over.
     @discardableResult
-    func push(_ element: Element, canWait: Bool = false) -> Bool {
+    @inlinable
+    package func push(_ element: Element, canWait: Bool = false) -> Bool {
         pthread_mutex_lock(mutex)
         guard !isClosed else {
             pthread_mutex_unlock(mutex)
@@ -61,7 +64,8 @@ final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     }
 
     /// Takes all elements, waiting for the first one if the queue is empty; none after a timeout.
-    func takeAll(waiting milliseconds: Int) -> Deque<Element> {
+    @inlinable
+    package func takeAll(waiting milliseconds: Int) -> Deque<Element> {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         if elements.isEmpty, !isClosed, milliseconds > 0 {
@@ -82,7 +86,8 @@ final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     }
 
     /// Waits for one element and takes it; `nil` once the queue is closed and empty.
-    func takeOne() -> Element? {
+    @inlinable
+    package func takeOne() -> Element? {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         waiting += 1
@@ -92,7 +97,7 @@ final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
     }
 
     /// Refuses further elements and wakes all waiting threads.
-    func close() {
+    package func close() {
         pthread_mutex_lock(mutex)
         isClosed = true
         pthread_cond_broadcast(condition)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Faults
+package import Faults
 
 /// A few threads that run blocking jobs: reads, syncs, removals.
-final class JobPool: Sendable {
+package final class JobPool: Sendable {
     private let queue = BlockingQueue<@Sendable () -> Void>()
     private let threads: [DedicatedThread]
 
-    init(threadCount: Int) {
+    package init(threadCount: Int) {
         let queue = queue
         threads = (0..<threadCount).map { _ in
             DedicatedThread {
@@ -17,16 +17,16 @@ final class JobPool: Sendable {
     }
 
     /// The number of threads, and so of jobs that run at once.
-    var threadCount: Int { threads.count }
+    package var threadCount: Int { threads.count }
 
     /// Queues a job for the pool; returns `false` if the pool is closed.
     @discardableResult
-    func submit(_ job: @escaping @Sendable () -> Void) -> Bool {
+    package func submit(_ job: @escaping @Sendable () -> Void) -> Bool {
         queue.push(job)
     }
 
     /// Runs a job on some thread of the pool and waits for its result.
-    func run<Value: Sendable>(
+    package func run<Value: Sendable>(
         _ job: @escaping @Sendable () throws(Fault) -> Value
     ) async throws(Fault) -> Value {
         let result = await withUnsafeContinuation {
@@ -38,10 +38,7 @@ final class JobPool: Sendable {
                     continuation.resume(returning: .failure(error))
                 }
             }
-            if !isTaken {
-                continuation.resume(
-                    returning: .failure(Fault(.shuttingDown, "the server is stopping")))
-            }
+            if !isTaken { continuation.resume(returning: .failure(.stopping)) }
         }
         return try result.get()
     }
@@ -49,7 +46,7 @@ final class JobPool: Sendable {
     /// Runs a job on some thread of the pool and blocks until it has ended.
     ///
     /// Not for the pool's own threads.
-    func wait<Value: Sendable>(
+    package func wait<Value: Sendable>(
         for job: @escaping @Sendable () throws(Fault) -> Value
     ) throws(Fault) -> Value {
         let results = BlockingQueue<Result<Value, Fault>>()
@@ -60,14 +57,12 @@ final class JobPool: Sendable {
                 results.push(.failure(error))
             }
         }
-        guard isTaken, let result = results.takeOne() else {
-            throw Fault(.shuttingDown, "the server is stopping")
-        }
+        guard isTaken, let result = results.takeOne() else { throw .stopping }
         return try result.get()
     }
 
     /// Finishes the jobs that are queued and ends the threads.
-    func close() {
+    package func close() {
         queue.close()
         for thread in threads { thread.join() }
     }

@@ -9,7 +9,7 @@ internal import Synchronization
 #endif
 
 /// A thread for calls that block, which the cooperative pool and the event loops must not make.
-final class DedicatedThread: Sendable {
+package final class DedicatedThread: Sendable {
     private final class Start {
         let body: @Sendable () -> Void
 
@@ -21,7 +21,7 @@ final class DedicatedThread: Sendable {
     private let handle: Mutex<pthread_t?>
 
     /// Starts a thread that runs `body` once.
-    init(_ body: @escaping @Sendable () -> Void) {
+    package init(_ body: @escaping @Sendable () -> Void) {
         let start = Unmanaged.passRetained(Start(body))
         #if canImport(Darwin)
             var thread: pthread_t?
@@ -43,7 +43,7 @@ final class DedicatedThread: Sendable {
     /// Waits until the thread has ended.
     ///
     /// Later calls return at once.
-    func join() {
+    package func join() {
         let thread = handle.withLock { handle -> pthread_t? in
             defer { handle = nil }
             return handle

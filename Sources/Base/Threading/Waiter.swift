@@ -1,20 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Faults
+package import Faults
 internal import Synchronization
 
-/// A waiter for records: a task, or a call that goes on by callbacks.
-protocol RecordsWaiter: Sendable {
-    /// Whether the waiter was woken or cancelled.
-    var isDone: Bool { get }
-    /// Whether the waiter also wants to know of a new leader.
-    var wantsLeader: Bool { get }
-    /// Wakes the waiter; only the first call counts.
-    func wake(_ result: Result<Void, Fault>)
-}
-
 /// A task that waits for one event, or for its own cancellation.
-final class Waiter: RecordsWaiter {
+package final class Waiter: Sendable {
     private enum State {
         case idle
         case waiting(UnsafeContinuation<Result<Void, Fault>, Never>)
@@ -22,12 +12,13 @@ final class Waiter: RecordsWaiter {
     }
 
     private let state = Mutex(State.idle)
-    var wantsLeader: Bool { false }
+
+    package init() {}
 
     /// Wakes the task, now or as soon as it waits.
     ///
     /// Only the first call counts.
-    func wake(_ result: Result<Void, Fault>) {
+    package func wake(_ result: Result<Void, Fault>) {
         let continuation = state.withLock {
             state -> UnsafeContinuation<Result<Void, Fault>, Never>? in
             switch state {
@@ -45,10 +36,10 @@ final class Waiter: RecordsWaiter {
     }
 
     /// Whether the task was woken or cancelled.
-    var isDone: Bool { outcome != nil }
+    package var isDone: Bool { outcome != nil }
 
     /// The result that the task was woken with; `nil` before.
-    var outcome: Result<Void, Fault>? {
+    package var outcome: Result<Void, Fault>? {
         state.withLock { state in
             if case .done(let result) = state { result } else { nil }
         }
@@ -57,7 +48,7 @@ final class Waiter: RecordsWaiter {
     /// Waits until the task is woken or cancelled.
     ///
     /// Called once.
-    func wait() async throws(Fault) {
+    package func wait() async throws(Fault) {
         let result = await withTaskCancellationHandler {
             await withUnsafeContinuation {
                 (continuation: UnsafeContinuation<Result<Void, Fault>, Never>) in
@@ -77,7 +68,7 @@ final class Waiter: RecordsWaiter {
     }
 
     /// Waits like ``wait()``, but no longer than `limit`.
-    func wait(atMost limit: Duration, orFail fault: Fault) async throws(Fault) {
+    package func wait(atMost limit: Duration, orFail fault: Fault) async throws(Fault) {
         // Unstructured: it ends with the wait. The sleep fails only when it is cancelled.
         let timer = Task {
             if (try? await Task.sleep(for: limit)) != nil { wake(.failure(fault)) }

@@ -40,7 +40,7 @@ extension JobPool {
     /// Runs a job for each number below a count, and returns the results in that order.
     ///
     /// Blocks and takes part in the work; must not be called on a thread of the pool.
-    func map<Value: Sendable>(
+    package func map<Value: Sendable>(
         _ count: Int, _ job: @escaping @Sendable (Int) -> Value
     ) -> [Value] {
         let work = ParallelWork(count, job)
