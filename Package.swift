@@ -153,6 +153,7 @@ let package = Package(
         module("Base/Faults", settings: pure),
         module("Base/Records", ["Positions", "Bytes"], settings: pure),
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
+        module("Base/Threading", ["Faults", deque]),
         module("Base/Sockets", [nioCore, logging]),
         .target(name: "CX509", dependencies: [tls], path: "Sources/Base/CX509"),
         module(
@@ -197,10 +198,33 @@ let package = Package(
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"], settings: pure),
         module("Cluster/GroupCore", ["Records", "Bytes"], settings: pure),
 
+        // The pure parts of a server: its replicas, its control plane, its coordinators.
+        module(
+            "Cluster/HostCore",
+            [
+                "ClusterCore", "Replication", "RaftCore", "CommitLog", "Disk", "Records", "Faults",
+                "Bytes",
+            ], settings: pure),
+        module(
+            "Cluster/ControlCore",
+            [
+                "HostCore", "ClusterCore", "AccessCore", "Replication", "RaftCore", "CommitLog",
+                "Disk", "Records", "Faults", "Bytes", deque,
+            ], settings: pure),
+        module(
+            "Cluster/Coordination", ["GroupCore", "Replication", "Records", "Faults", deque],
+            settings: pure),
+
         // The broker's threads, and the program around them.
         module("Server/Telemetry", ["Faults", "Bytes", logging]),
         module("Server/Meters", [metrics]),
         module("Server/Traces", ["Meters", "Bytes", tracing]),
+        module(
+            "Server/PartitionRuntime",
+            [
+                "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
+                "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
+            ]),
         module(
             "Server/BrokerRuntime",
             [
@@ -382,6 +406,9 @@ let package = Package(
         tests("Cluster/AccessCoreTests", ["TestSupport", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/ClusterCoreTests", ["ClusterCore", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/GroupCoreTests", ["GroupCore", "Records", "Bytes"]),
+        tests(
+            "Cluster/CoordinationTests",
+            ["Coordination", "GroupCore", "Replication", "Records", "Faults", "Bytes"]),
         tests("Server/TelemetryTests", ["Telemetry", "Faults", "Bytes", logging]),
         tests("Server/MetersTests", ["Meters", metrics]),
         tests("Server/AdminTests", ["Admin", "LogAPI", "Faults", "Bytes", swiftProtobuf]),

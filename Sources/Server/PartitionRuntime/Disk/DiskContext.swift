@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Faults
+package import HostCore
+package import Meters
+internal import Synchronization
+package import Threading
+package import Traces
+
+/// The pools, the free space and the clock that all partitions of a disk share.
+///
+/// Any thread may call.
+package final class DiskContext: Sendable {
+    package let directory: DataDirectory
+    /// The threads for blocking reads.
+    package let readers = JobPool(threadCount: readerCount)
+    /// The threads that sync and remove files.
+    package let syncers = JobPool(threadCount: syncerCount)
+    package let clock: BrokerClock
+    package let meters: ServerMeters
+    package let traces: SpanRecorder
+    let queueBytesMax: Int
+    let verifiesReads: Bool
+    /// Whether the data directory is still in place.
+    let isInPlace: @Sendable () -> Bool
+    /// Takes the events of the disk and of all partitions, on any thread.
+    let observe: @Sendable (StorageEvent) -> Void
+    private let refusals = Mutex(Refusals())
+    private let hasRetired = Atomic(false)
+    private let sharedState = SharedDiskState()
+    /// Locked during I/O, so only by threads that may block.
+    private let guardian: Mutex<DiskGuardian>
+
+    static let readerCount = 4
+    static let syncerCount = 8
+
+    init(
+        _ directory: DataDirectory, settings: StorageSettings, clock: BrokerClock,
+        meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
+        isInPlace: @escaping @Sendable () -> Bool = { true },
+        observe: @escaping @Sendable (StorageEvent) -> Void = { _ in }
+    ) {
+        self.directory = directory
+        self.clock = clock
+        self.meters = meters
+        self.traces = traces
+        self.isInPlace = isInPlace
+        self.observe = observe
+        queueBytesMax = settings.queueBytesMax
+        verifiesReads = settings.verifyReads
+        guardian = Mutex(
+            DiskGuardian(
+                fileSystem: directory.fileSystem, directory: directory.path, settings: settings,
+                state: sharedState))
+    }
+
+    /// Finishes the jobs that are queued and ends the pools' threads.
+    func close() {
+        readers.close()
+        syncers.close()
+    }
+
+    // MARK: Free space
+
+    /// Whether the disk has room.
+    package var state: DiskState { sharedState.value }
+
+    /// Measures the free space, and refuses or accepts appends accordingly; blocks.
+    func checkSpace() { guardian.withLock { $0.check(disk: self) } }
+
+    /// Refuses appends after a write or sync that failed for lack of space; blocks.
+    func noteFull() { guardian.withLock { $0.noteDiskFull(disk: self) } }
+
+    // MARK: Refusals
+
+    private struct Refusals {
+        var full: Fault?
+        var lost: Fault?
+    }
+
+    /// The fault for all appends, if they are refused.
+    package var refusal: Fault? { refusals.withLock { $0.lost ?? $0.full } }
+
+    /// The fault for all calls until a restart, if the data directory was lost.
+    package var loss: Fault? { refusals.withLock { $0.lost } }
+
+    /// Refuses appends while the disk is full; `nil` accepts them again.
+    func setRefusal(_ fault: Fault?) { refusals.withLock { $0.full = fault } }
+
+    /// Whether the cluster has told this server to stop: it sends and acknowledges nothing any more.
+    package var isRetired: Bool { hasRetired.load(ordering: .sequentiallyConsistent) }
+
+    /// Refuses everything until a restart, and acknowledges nothing that is under way.
+    func retire(because fault: Fault) {
+        hasRetired.store(true, ordering: .sequentiallyConsistent)
+        refusals.withLock { $0.lost = fault }
+    }
+
+    /// Refuses everything until a restart, because another directory has taken this one's place.
+    ///
+    /// - Returns: The fault for all calls.
+    func loseDirectory() -> Fault {
+        let fault = Fault(
+            .storageFailed,
+            "\(directory.path) is no longer the directory that the server has opened: it was "
+                + "removed, or another volume was mounted over it",
+            hint: "Put the directory back in its place, then restart the server.")
+        refusals.withLock { $0.lost = fault }
+        guardian.withLock { $0.abandon() }
+        observe(.directoryLost(path: directory.path, fault))
+        return fault
+    }
+}

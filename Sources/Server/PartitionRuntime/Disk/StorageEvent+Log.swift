@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import Logging
+internal import RaftCore
+internal import Records
+internal import Replication
+
+// The line of each event in the server's log. Scripts search for the messages and fields.
+extension StorageEvent {
+    /// Logs the event.
+    func log(to logger: Logger) { logger.log(level: level, message, metadata: fields) }
+
+    private var level: Logger.Level {
+        switch self {
+        case .replica, .arrivalsNotRead, .arrivalsNotSaved: .debug
+        case .indexRebuilt: .info
+        case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
+        case .diskNotMeasured, .diskLow, .reserveNotHeld, .reserveNotReleased, .strayFile,
+            .checkpointLost, .datedInFuture, .clockIsWrong, .housekeepingFailed,
+            .segmentsNotRemoved, .folderNotRemoved, .indexNotRebuilt:
+            .warning
+        case .diskFull, .closingFailed, .resourcesLacking, .lastAppendFailed, .scrubFailed: .error
+        case .directoryLost, .journalDamaged, .journalFailed, .damaged, .openingFailed,
+            .reopeningFailed, .storageFailed, .scrubFoundDamage:
+            .critical
+        }
+    }
+
+    private var message: Logger.Message {
+        switch self {
+        case .diskNotMeasured: "cannot measure the disk"
+        case .diskFull: "the disk is full: appends are refused until there is room"
+        case .diskLow: "the disk is getting full"
+        case .diskHasRoom: "the disk has room again"
+        case .reserveNotHeld: "cannot hold a reserve on the disk"
+        case .reserveNotReleased: "cannot give up the reserve"
+        case .directoryLost:
+            "the data directory is gone; nothing is taken until the server is restarted"
+        case .folderNotRemoved:
+            "cannot remove the files of a replica that is gone; the next start tries again"
+        case .arrivalsNotRead: "no times of records were read"
+        case .arrivalsNotSaved: "the times of records were not saved"
+        case .journalDamaged:
+            "the journal of votes is damaged; it is put aside, and a new one is begun"
+        case .journalFailed:
+            "the journal of votes failed; no partition takes records until a restart"
+        case .tornTailCut: "cut a torn tail that was never acknowledged under durability fsync"
+        case .strayFile: "a stray file"
+        case .checkpointLost: "the checkpoint was lost; all of the log was scanned"
+        case .damaged: "damaged: the partition takes no records until it is repaired"
+        case .openingFailed: "a partition cannot be opened"
+        case .reopened: "a partition was opened anew"
+        case .reopeningFailed:
+            "a partition cannot be opened anew; it takes no records until a restart"
+        case .closingFailed: "a log was not closed in order; the next start recovers it"
+        case .storageFailed:
+            "storage failed; the partition takes no records until the server is restarted"
+        case .resourcesLacking: "a partition takes no records until the server has what it lacks"
+        case .lastAppendFailed: "records were refused while stopping"
+        case .datedInFuture:
+            "records are dated in the future; retention counts them from their arrival"
+        case .clockIsWrong(nil): "the clock agrees with those of the other servers again"
+        case .clockIsWrong:
+            "the clock is over a minute from those of the other servers: no records are removed by age"
+        case .housekeepingFailed: "housekeeping failed"
+        case .segmentsNotRemoved: "cannot remove old segments; the next start tries again"
+        case .indexRebuilt: "rebuilt an index"
+        case .indexNotRebuilt: "cannot rebuild an index"
+        case .scrubFoundDamage: "the scrubber found damaged records"
+        case .scrubFailed: "the scrubber cannot read a partition"
+        case .replica(_, let observation): observation.message
+        }
+    }
+
+    private var fields: Logger.Metadata {
+        switch self {
+        case .diskHasRoom: [:]
+        case .diskLow(let free): ["free": "\(free)"]
+        case .diskFull(let free, let fault):
+            ["free": "\(free)", "error": "\(fault.message)", "err_code": "\(fault.code.text)"]
+        case .diskNotMeasured(let error), .reserveNotHeld(let error),
+            .reserveNotReleased(let error), .arrivalsNotRead(let error),
+            .arrivalsNotSaved(let error):
+            ["error": "\(error)"]
+        case .folderNotRemoved(let folder, let error):
+            ["folder": "\(folder.name)", "error": "\(error)"]
+        case .directoryLost(let path, let fault):
+            ["data_dir": "\(path)", "err_code": "\(fault.code.text)"]
+        case .journalDamaged(let error, let path):
+            ["error": "\(error)", "aside": "\(path)", "err_code": "\(ErrorCode.dataLoss.text)"]
+        case .journalFailed(let error):
+            ["error": "\(error)", "err_code": "\(ErrorCode.storageFailed.text)"]
+        case .checkpointLost(let partition), .reopened(let partition):
+            ["partition": "\(partition.name)"]
+        case .tornTailCut(let partition, let bytes):
+            ["partition": "\(partition.name)", "bytes": "\(bytes)"]
+        case .strayFile(let partition, let name):
+            ["partition": "\(partition.name)", "name": "\(name)"]
+        case .damaged(let partition, let damage), .scrubFoundDamage(let partition, let damage):
+            [
+                "partition": "\(partition.name)", "damage": "\(damage)",
+                "err_code": "\(ErrorCode.dataLoss.text)",
+            ]
+        case .openingFailed(let partition, let fault), .reopeningFailed(let partition, let fault):
+            [
+                "partition": "\(partition.name)", "error": "\(fault.message)",
+                "err_code": "\(fault.code.text)",
+            ]
+        case .storageFailed(let partition, let error):
+            [
+                "partition": "\(partition.name)", "error": "\(error)",
+                "err_code": "\(ErrorCode.storageFailed.text)",
+            ]
+        case .resourcesLacking(let partition, let error),
+            .segmentsNotRemoved(let partition, let error):
+            ["partition": "\(partition.name)", "error": "\(error)"]
+        case .closingFailed(let partition, let error), .lastAppendFailed(let partition, let error),
+            .housekeepingFailed(let partition, let error),
+            .indexNotRebuilt(let partition, let error), .scrubFailed(let partition, let error):
+            ["partition": "\(partition.name)", "error": "\(error)"]
+        case .clockIsWrong(let milliseconds):
+            milliseconds.map { ["seconds_ahead": "\($0 / 1000)"] } ?? [:]
+        case .datedInFuture(let partition, let latest):
+            [
+                "topic": "\(partition.topic)", "partition": "\(partition.name)",
+                "timestamp_ms": "\(latest.rawValue)",
+            ]
+        case .indexRebuilt(let partition, let segment):
+            ["partition": "\(partition.name)", "segment": "\(segment.rawValue)"]
+        case .replica(let partition, let observation):
+            ["partition": "\(partition.name)", "event": "\(observation)"]
+        }
+    }
+}
+
+extension Observation {
+    /// Each event has a message of its own, since the log limits how often one is repeated.
+    fileprivate var message: Logger.Message {
+        switch self {
+        case .electionStarted(_, isPreVote: true): "a replica asks whether it can be elected"
+        case .electionStarted: "a replica asks for votes"
+        case .becameLeader: "a replica leads"
+        case .steppedDown: "a replica leads no more"
+        case .fellQuiet: "a replica rests"
+        case .woke: "a replica rests no more"
+        case .truncated, .probing, .sentSnapshot, .installedSnapshot: "replica"
+        }
+    }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// An event of a node's storage, for logs and metrics.
+///
+/// The log thread and everything below it report events to ``DiskContext/observe``, and log
+/// nothing themselves.
+enum StorageEvent: Sendable {
+    // MARK: The disk
+
+    case diskNotMeasured(FileError)
+    /// Appends fail with this fault until there is space.
+    case diskFull(free: UInt64, Fault)
+    case diskLow(free: UInt64)
+    /// The disk is no longer full or low.
+    case diskHasRoom
+    case reserveNotHeld(FileError)
+    case reserveNotReleased(FileError)
+    /// The data directory was removed, or another volume was mounted over it.
+    case directoryLost(path: String, Fault)
+    case folderNotRemoved(ReplicaFolder, FileError)
+    case arrivalsNotRead(FileError)
+    case arrivalsNotSaved(FileError)
+
+    // MARK: The journal of votes
+
+    /// The damaged journal was renamed, and a new one begun.
+    case journalDamaged(HardStateError, movedTo: String)
+    case journalFailed(FileError)
+
+    // MARK: Opening and closing logs
+
+    case tornTailCut(Partition, bytes: UInt64)
+    case strayFile(Partition, name: String)
+    case checkpointLost(Partition)
+    /// Recovery found damage, and made the partition read-only.
+    case damaged(Partition, Damage)
+    case openingFailed(Partition, Fault)
+    /// The log was opened again after a failure that has passed.
+    case reopened(Partition)
+    case reopeningFailed(Partition, Fault)
+    /// A log was not closed cleanly.
+    case closingFailed(Partition, LogError)
+
+    // MARK: Open logs
+
+    /// A write or sync failed; the partition accepts no records until a restart.
+    case storageFailed(Partition, FileError)
+    /// The log lacks disk space, descriptors or memory, and will be opened again.
+    case resourcesLacking(Partition, FileError)
+    /// Queued records could not be written before the server stopped.
+    case lastAppendFailed(Partition, LogError)
+    /// Records have timestamps in the future.
+    case datedInFuture(Partition, latest: Timestamp)
+    /// The clock differs too much from those of the other servers to remove records by age; `nil` once
+    /// it is right.
+    case clockIsWrong(milliseconds: Int64?)
+    case housekeepingFailed(Partition, LogError)
+    case segmentsNotRemoved(Partition, FileError)
+    case indexRebuilt(Partition, segment: Offset)
+    case indexNotRebuilt(Partition, LogError)
+    /// The scrubber found damage.
+    case scrubFoundDamage(Partition, Damage)
+    case scrubFailed(Partition, LogError)
+    /// An event of a replica's Raft core.
+    case replica(Partition, Observation)
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import HostCore
+package import Records
+package import Replication
+
+/// The calls from a server's replicas to the rest of the server.
+///
+/// All but ``isInPlace`` run on a log thread, and must not block.
+package struct ReplicaHooks: Sendable {
+    /// Sends a message to another server; returns the bytes that wait for that server.
+    package var send: @Sendable (NodeMessage) -> Int = { _ in 0 }
+    /// Takes the reports of a turn, before the turn's records are published and its callers woken.
+    package var report: @Sendable ([ReplicaReport]) -> Void = { _ in }
+    /// Takes the term in which this server leads a partition of ``HostCore/GroupsTopic``, or `nil` once
+    /// it does not.
+    package var leadership: @Sendable (Partition, Term?) -> Void = { _, _ in }
+    /// Whether the data directory is still in place; may block.
+    package var isInPlace: @Sendable () -> Bool = { true }
+
+    /// Hooks that do nothing.
+    package init() {}
+}

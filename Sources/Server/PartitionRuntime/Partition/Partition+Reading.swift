@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import CommitLog
+public import Faults
+internal import HostCore
+public import Records
+internal import Synchronization
+internal import Threading
+
+// Reads use the last published snapshot, without the log thread.
+extension Partition {
+    /// Limit of bytes that a read copies from the page cache: some tens of microseconds of work.
+    private static let cachedReadMax = 256 << 10
+
+    /// Reads whole batches on the calling thread, from the batch that holds `offset` up to the high
+    /// watermark.
+    ///
+    /// - Parameters:
+    ///   - bytesMax: Approximate limit; the first batch is returned whole even if it is larger.
+    ///   - mayBlock: Whether the call may wait for the disk.
+    ///   - memory: Allocates the memory for the batches.
+    /// - Returns: No batches if `offset` is the high watermark. `nil` if the page cache lacks the
+    ///   batches and the call may not block: repeat it on another thread (``onReaderThread(_:)``).
+    /// - Throws: ``Faults/ErrorCode/offsetOutOfRange`` outside of the log,
+    ///   ``Faults/ErrorCode/dataLoss`` for damaged records.
+    public func read(
+        from offset: Offset, bytesMax: Int, mayBlock: Bool,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(Fault) -> FetchedBatches? {
+        let snapshot = try snapshot()
+        // At the end of the log there is nothing to wait for.
+        if mayBlock || offset == snapshot.highWatermark {
+            return try read(snapshot, from: offset, bytesMax: bytesMax, into: memory)
+        }
+        do throws(LogError) {
+            return try snapshot.readCached(
+                from: offset, bytesMax: min(bytesMax, Self.cachedReadMax),
+                verifying: disk.verifiesReads, into: memory)
+        } catch {
+            throw Fault(error, of: name)
+        }
+    }
+
+    /// Reads whole batches like ``read(from:bytesMax:mayBlock:into:)``; a task that needs the disk
+    /// is suspended.
+    public func read(from offset: Offset, bytesMax: Int) async throws(Fault) -> FetchedBatches {
+        // Reads near the tail find their bytes in memory, which saves two thread switches.
+        if let cached = try read(from: offset, bytesMax: bytesMax, mayBlock: false) {
+            return cached
+        }
+        let snapshot = try snapshot()
+        return try await disk.readers.run { () throws(Fault) in
+            try self.read(snapshot, from: offset, bytesMax: bytesMax, into: BatchMemory.heap)
+        }
+    }
+
+    /// Reads from a snapshot, and waits for the disk if necessary.
+    private func read(
+        _ snapshot: LogSnapshot, from offset: Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source
+    ) throws(Fault) -> FetchedBatches {
+        do throws(LogError) {
+            let result = try snapshot.read(
+                from: offset, bytesMax: bytesMax, verifying: disk.verifiesReads, into: memory)
+            if let damaged = result.damagedIndex { rebuildIndex(of: damaged) }
+            return result.batches
+        } catch {
+            throw Fault(error, of: name)
+        }
+    }
+
+    /// Passes all committed records from an offset on to `body`, in order.
+    ///
+    /// Blocks.
+    ///
+    /// - Returns: The offset after the last record.
+    @discardableResult
+    package func replay(
+        from start: Offset, _ body: (Record) throws(Fault) -> Void
+    ) throws(Fault) -> Offset {
+        try snapshot().replay(from: start, of: name, damagedIndex: rebuildIndex, body)
+    }
+
+    /// Runs a call on a thread that may wait for the disk.
+    ///
+    /// - Returns: Whether it will run: not when the server is stopping.
+    public func onReaderThread(_ body: @escaping @Sendable () -> Void) -> Bool {
+        disk.readers.submit(body)
+    }
+
+    /// The offsets that can be read, from the log start to the high watermark.
+    ///
+    /// - Throws: The reason if the partition cannot be read.
+    public var bounds: Range<Offset> {
+        get throws(Fault) {
+            let snapshot = try snapshot()
+            return snapshot.logStartOffset..<snapshot.highWatermark
+        }
+    }
+
+    /// Whether the partition can be read, though it may have failed.
+    public var isReadable: Bool { published.withLock { $0.snapshot != nil } }
+
+    // MARK: Waiting for records
+
+    /// Returns once the high watermark is beyond `offset`; does not poll.
+    ///
+    /// - Throws: ``Faults/ErrorCode/cancelled`` when the task is cancelled;
+    ///   ``Faults/ErrorCode/shuttingDown`` or ``Faults/ErrorCode/topicNotFound`` when the partition
+    ///   goes away.
+    public func waitForRecords(beyond offset: Offset) async throws(Fault) {
+        let waiter = Waiter()
+        if try register(waiter, beyond: offset) { try await waiter.wait() }
+    }
+
+    /// Waits like ``waitForRecords(beyond:)``, but no longer than `limit`.
+    ///
+    /// - Throws: Also ``Faults/ErrorCode/deadlineExceeded``.
+    package func waitForRecords(beyond offset: Offset, atMost limit: Duration) async throws(Fault) {
+        let waiter = Waiter()
+        guard try register(waiter, beyond: offset) else { return }
+        try await waiter.wait(
+            atMost: limit,
+            orFail: Fault(.deadlineExceeded, "\(name) has no records after \(offset) yet"))
+    }
+
+    /// Registers a watch that calls back once the high watermark is beyond `offset`, the partition gets
+    /// another leader, or it ends.
+    ///
+    /// - Returns: Whether the watch was registered; `false` if the high watermark is beyond
+    ///   already.
+    public func watch(_ watch: RecordsWatch, beyond offset: Offset) throws(Fault) -> Bool {
+        try register(watch, beyond: offset)
+    }
+
+    private func register(
+        _ waiter: any RecordsWaiter, beyond offset: Offset
+    ) throws(Fault) -> Bool {
+        let result = published.withLock { published -> Result<Bool, Fault> in
+            if let refusal = published.refusal { return .failure(refusal) }
+            guard let snapshot = published.snapshot, snapshot.highWatermark <= offset else {
+                return .success(false)
+            }
+            // Drop cancelled waiters whenever the count reaches a power of two.
+            if published.waiters.count >= 64, published.waiters.count.nonzeroBitCount == 1 {
+                published.waiters.removeAll { $0.waiter.isDone }
+            }
+            published.waiters.append((offset, waiter))
+            return .success(true)
+        }
+        return try result.get()
+    }
+}
+
+// MARK: - Deprecated names
+
+extension Partition {
+    /// Reads whole batches from the page cache; `nil` at the high watermark, and where the disk is
+    /// needed.
+    @available(*, deprecated, renamed: "read(from:bytesMax:mayBlock:into:)")
+    public func readCached(
+        from offset: Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(Fault) -> FetchedBatches? {
+        let found = try read(from: offset, bytesMax: bytesMax, mayBlock: false, into: memory)
+        return found?.isEmpty == false ? found : nil
+    }
+
+    /// Reads whole batches on the calling thread, which may wait for the disk.
+    @available(*, deprecated, renamed: "read(from:bytesMax:mayBlock:into:)")
+    public func readBlocking(
+        from offset: Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(Fault) -> FetchedBatches {
+        try read(try snapshot(), from: offset, bytesMax: bytesMax, into: memory)
+    }
+}

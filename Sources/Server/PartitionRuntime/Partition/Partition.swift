@@ -1,0 +1,578 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import ClusterCore
+package import CommitLog
+public import Faults
+internal import HostCore
+internal import Meters
+public import Records
+package import Replication
+internal import Synchronization
+internal import Threading
+public import Traces
+
+/// One partition of a topic on this node, for appends and reads.
+///
+/// Any thread may call. Appends wait in the ``Inbox`` until the log thread takes them all at once;
+/// reads use the last published ``CommitLog/LogSnapshot``, without the log thread.
+public final class Partition: Sendable {
+    /// The topic's name.
+    public let topic: String
+    /// The partition's number, from 0.
+    public let number: Int
+
+    /// The partition's Raft group.
+    package let group: GroupID
+    /// Whether this server has a replica of the partition.
+    package let isHere: Bool
+    let inbox: Mutex<Inbox>
+    let published: Mutex<Published>
+    private let limits: Mutex<Limits>
+    /// When the records arrived at the replica here; the log thread notes it.
+    let arrivals = Mutex(ArrivalTimes())
+    /// The shard whose thread owns the replica.
+    let shard: LogShard
+    let disk: DiskContext
+    /// The records that were appended and read since the server started.
+    package let traffic = PartitionTraffic()
+
+    struct Published {
+        var snapshot: LogSnapshot?
+        var term = Term.zero
+        /// The term in which this node leads the partition; `nil` if it does not.
+        var leadingTerm: Term?
+        /// Whether the replica here knows another one that leads.
+        var follows = false
+        /// Whether the replica here lacks records that its leader committed long ago.
+        var isLagging = false
+        /// The other servers whose replicas keep up, if this node leads the partition.
+        var followers: [UInt32] = []
+        /// Whether no other server can know more committed records.
+        var isSole = false
+        /// Callers whose confirmation of the leadership has not begun.
+        var unconfirmed: [LeadershipCallback] = []
+        /// Callers that wait until the partition has a leader.
+        var leaderWaiters: [Waiter] = []
+        var waiters: [(offset: Offset, waiter: any RecordsWaiter)] = []
+        /// The fault for readers and waiters once the partition was withdrawn.
+        var refusal: Fault?
+        var state = PartitionState.online
+        /// Damage that was found since the log was opened.
+        var found: [Damage] = []
+
+        /// Whether the partition has a leader, here or elsewhere, or has failed.
+        var isSettled: Bool { leadingTerm != nil || follows || refusal != nil }
+
+        mutating func takeLeaderWaiters() -> [Waiter] {
+            defer { leaderWaiters = [] }
+            return leaderWaiters
+        }
+    }
+
+    private struct Limits {
+        var batchSizeMax: Int
+        /// The codec that all batches are compressed with; `nil` keeps the producer's.
+        var codec: CompressionCodec?
+
+        /// Whether batches that the server builds still need compression.
+        var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
+    }
+
+    /// Called on the log thread with the term in which this node leads the partition, or `nil` once
+    /// it does not.
+    private let onLeadership: (@Sendable (Partition, Term?) -> Void)?
+
+    init(topic: String, group: GroupID, isHere: Bool = true, shard: LogShard, batchSizeMax: Int) {
+        self.topic = topic
+        number = Int(group.partition)
+        self.group = group
+        self.isHere = isHere
+        self.shard = shard
+        disk = shard.disk
+        onLeadership = group.topic == GroupsTopic.id ? shard.hooks.leadership : nil
+        inbox = Mutex(Inbox())
+        published = Mutex(Published())
+        limits = Mutex(Limits(batchSizeMax: batchSizeMax))
+    }
+
+    /// `topic-number`, for messages.
+    public var name: String { "\(topic)-\(number)" }
+
+    /// The most bytes that a batch may have.
+    public var batchSizeMax: Int { limits.withLock { $0.batchSizeMax } }
+
+    /// Applies a topic's settings to later appends.
+    package func apply(_ settings: TopicSettings) {
+        limits.withLock {
+            $0 = Limits(batchSizeMax: settings.messageBytesMax, codec: settings.codec)
+        }
+    }
+
+    /// The offset of the first record in the log.
+    public var logStartOffset: Offset {
+        published.withLock { $0.snapshot?.logStartOffset ?? .zero }
+    }
+
+    /// The term under which records are appended: the leader epoch of Kafka's clients.
+    public var term: Term { published.withLock { $0.term } }
+
+    func setTerm(_ term: Term) { published.withLock { $0.term = term } }
+
+    /// Whether this node leads the partition and takes its records.
+    public var isLeading: Bool { published.withLock { $0.leadingTerm != nil } }
+
+    /// Notes the term in which this node leads the partition and takes its records; `nil` if it does
+    /// not.
+    func setLeading(inTerm term: Term?) {
+        guard published.withLock({ $0.leadingTerm != term }) else { return }
+        if term != nil { disk.meters.countLeadership() }
+        onLeadership?(self, term)
+        change {
+            $0.leadingTerm = term
+            $0.followers = []
+        }
+    }
+
+    /// Notes whether the replica here knows another one that leads.
+    func setFollowing(_ follows: Bool) {
+        guard published.withLock({ $0.follows != follows }) else { return }
+        change { $0.follows = follows }
+    }
+
+    private func change(_ body: (inout Published) -> Void) {
+        let (woken, watches) = published.withLock { published -> ([Waiter], [any RecordsWaiter]) in
+            body(&published)
+            guard published.isSettled else { return ([], []) }
+            let watches = published.waiters.map(\.waiter).filter(\.wantsLeader)
+            published.waiters.removeAll { $0.waiter.wantsLeader }
+            return (published.takeLeaderWaiters(), watches)
+        }
+        for waiter in woken { waiter.wake(.success(())) }
+        for watch in watches { watch.wake(.success(())) }
+    }
+
+    /// Whether the partition has a leader, here or elsewhere, or has failed.
+    package var isSettled: Bool { published.withLock { $0.isSettled } }
+
+    /// How long callers wait for a leader: several elections.
+    package static let leadershipWaitMax = Duration.seconds(10)
+
+    /// Returns once the partition has a leader, here or elsewhere, or has failed.
+    ///
+    /// Appends at a partition's only replica need not wait for that: they are queued until then.
+    ///
+    /// - Throws: ``Faults/ErrorCode/notLeader`` if no leader is elected within 10 s.
+    package func waitForLeadership() async throws(Fault) {
+        let waiter = Waiter()
+        let mustWait = published.withLock { published -> Bool in
+            guard !published.isSettled else { return false }
+            published.leaderWaiters.removeAll(where: \.isDone)
+            published.leaderWaiters.append(waiter)
+            return true
+        }
+        guard mustWait else { return }
+        try await waiter.wait(
+            atMost: Self.leadershipWaitMax,
+            orFail: Fault(.notLeader, "\(name) has no leader at the moment"))
+    }
+
+    /// The offset after the last committed record; readers see the records before it.
+    public var highWatermark: Offset {
+        published.withLock { $0.snapshot?.highWatermark ?? .zero }
+    }
+
+    // MARK: Appending
+
+    /// Validates a batch on the calling thread and queues it.
+    ///
+    /// The completion runs on a storage thread once the batch has the topic's durability, or at
+    /// once with a fault. Batches of one caller keep their order. The caller must not touch the
+    /// buffer afterwards.
+    ///
+    /// - Parameter trace: The trace of the request that the batch came with.
+    public func append(
+        _ batch: BatchBuffer, trace: TraceContext? = nil,
+        completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
+    ) {
+        append(batch, inTerm: nil, trace: trace, completion: completion)
+    }
+
+    /// Appends a batch only if the partition is led here in a given term.
+    package func append(
+        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil,
+        completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
+    ) {
+        let accepted: BatchBuffer
+        do throws(BatchError) {
+            accepted = try accept(batch)
+        } catch {
+            completion(.failure(Fault(error)))
+            return
+        }
+        let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
+        let pending = PendingBatch(completion)
+        let refusal = inbox.withLock { inbox -> Fault? in
+            // Use the size before compression: callers waited for that much room.
+            if let refusal = self.refusal(inbox, size: batch.count) { return refusal }
+            inbox.add(accepted, recordCount: recordCount, inTerm: term, trace: trace, pending)
+            announce(&inbox)
+            return nil
+        }
+        if let refusal { pending.complete(.failure(refusal)) }
+    }
+
+    /// The batch as it is to be stored.
+    private func accept(_ batch: BatchBuffer) throws(BatchError) -> BatchBuffer {
+        let limits = limits.withLock { $0 }
+        // Batches that the server built need no check.
+        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords { return batch }
+        return try BatchContent.accept(
+            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec)
+    }
+
+    /// Appends a batch and waits until it has the topic's durability.
+    public func append(
+        _ batch: BatchBuffer, trace: TraceContext? = nil
+    ) async throws(Fault) -> Appended {
+        let result = await withUnsafeContinuation {
+            (continuation: UnsafeContinuation<Result<Appended, Fault>, Never>) in
+            append(batch, trace: trace) { continuation.resume(returning: $0) }
+        }
+        return try result.get()
+    }
+
+    /// Queues a record; records of all callers share batches, writes and syncs.
+    ///
+    /// Never blocks.
+    ///
+    /// A record without a timestamp gets the server's.
+    ///
+    /// - Throws: ``Faults/ErrorCode/overloaded`` when the queue is full; ``waitForRoom()`` then
+    ///   waits. ``Faults/ErrorCode/batchTooLarge`` for a record over the limit.
+    public func append(
+        _ record: Record, trace: TraceContext? = nil
+    ) throws(Fault) -> PendingRecord {
+        var record = record
+        if record.timestamp == .none { record.timestamp = disk.clock.now }
+        let size = record.encodedSizeMax
+        let limits = limits.withLock { $0 }
+        let batchSizeMax = limits.batchSizeMax
+        guard size + BatchHeader.size <= batchSizeMax else {
+            throw Fault(
+                .batchTooLarge,
+                "the record takes \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
+        }
+        if limits.packsRecords { return try appendAlone(record, trace) }
+        let result = inbox.withLock { inbox -> Result<PendingRecord, Fault> in
+            if let refusal = self.refusal(inbox, size: size) { return .failure(refusal) }
+            let pending = inbox.add(
+                record, size: size, batchSizeMax: batchSizeMax, trace: trace)
+            announce(&inbox)
+            return .success(pending)
+        }
+        return try result.get()
+    }
+
+    /// Queues a record in a batch of its own, compressed on the calling thread.
+    ///
+    /// The log thread finishes shared batches, and must not spend its time on compression.
+    private func appendAlone(
+        _ record: Record, _ trace: TraceContext?
+    ) throws(Fault) -> PendingRecord {
+        var builder = BatchBuilder(capacity: BatchHeader.size + record.encodedSizeMax)
+        builder.append(record)
+        let pending = PendingBatch()
+        append(builder.finish(), trace: trace) { pending.complete($0) }
+        if case .failure(let fault) = pending.outcome { throw fault }
+        return PendingRecord(batch: pending, offsetDelta: 0)
+    }
+
+    /// Waits until there is room in the partition's queue again.
+    ///
+    /// - Parameter bytes: The size of the next append; other callers may take the room first.
+    public func waitForRoom(for bytes: Int = 0) async throws(Fault) {
+        let waiter = Waiter()
+        let mustWait = inbox.withLock { inbox -> Bool in
+            let isFull =
+                inbox.byteCount > disk.queueBytesMax / 2
+                || inbox.byteCount + bytes > disk.queueBytesMax
+            // Any single append fits an empty queue.
+            guard inbox.refusal == nil, inbox.byteCount > 0, isFull else { return false }
+            inbox.roomWaiters.append { waiter.wake(.success(())) }
+            return true
+        }
+        if mustWait { try await waiter.wait() }
+    }
+
+    /// Calls back once the partition's queue has room again.
+    ///
+    /// - Returns: Whether the callback was registered; `false` if there is no need to wait.
+    public func onRoom(
+        for bytes: Int, _ callback: @escaping @Sendable () -> Void
+    ) -> Bool {
+        inbox.withLock { inbox -> Bool in
+            guard inbox.refusal == nil, inbox.byteCount > 0,
+                inbox.byteCount + bytes > disk.queueBytesMax
+            else { return false }
+            inbox.roomWaiters.append(callback)
+            return true
+        }
+    }
+
+    private func refusal(_ inbox: borrowing Inbox, size: Int) -> Fault? {
+        if let refusal = inbox.refusal { return refusal }
+        if let refusal = disk.refusal { return refusal }
+        // A single batch always fits an empty queue.
+        guard inbox.byteCount == 0 || inbox.byteCount + size <= disk.queueBytesMax else {
+            return Fault(
+                .overloaded,
+                "the queue of \(name) is full: \(inbox.byteCount) bytes wait for the disk")
+        }
+        return nil
+    }
+
+    private func announce(_ inbox: inout Inbox) {
+        guard !inbox.isAnnounced else { return }
+        inbox.isAnnounced = true
+        shard.submit(.ready(self))
+    }
+
+    // MARK: Queries
+
+    /// Finds the offset for a query.
+    ///
+    /// The leader's answer covers all records that were committed before the call.
+    public func find(_ query: OffsetQuery) async throws(Fault) -> FoundOffset {
+        if isLeading { try await beginConfirmation().wait() }
+        let snapshot = try snapshot()
+        var found = FoundOffset(
+            offset: snapshot.highWatermark, timestamp: nil,
+            logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark)
+        switch query {
+        case .earliest: found.offset = snapshot.logStartOffset
+        case .latest: break
+        case .offset(let offset):
+            guard offset >= snapshot.logStartOffset, offset <= snapshot.highWatermark else {
+                throw Fault(
+                    LogError.offsetOutOfRange(
+                        offset,
+                        valid: snapshot.logStartOffset.rawValue..<snapshot.highWatermark.rawValue),
+                    of: name)
+            }
+            found.offset = offset
+        case .last(let count):
+            let (back, overflow) = snapshot.highWatermark.rawValue
+                .subtractingReportingOverflow(max(0, count))
+            found.offset = max(snapshot.logStartOffset, overflow ? .zero : Offset(back))
+        case .timestamp(let timestamp):
+            let name = name
+            let record = try await disk.readers.run { () throws(Fault) in
+                do throws(LogError) {
+                    return try snapshot.firstRecord(
+                        atOrAfter: timestamp, inflatedSizeMax: RecordBatch.openedSizeMax
+                    ).map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
+                } catch {
+                    throw Fault(error, of: name)
+                }
+            }
+            if let record {
+                found.offset = record.offset
+                found.timestamp = record.timestamp
+            }
+        }
+        return found
+    }
+
+    private struct FoundRecord: Sendable {
+        var offset: Offset
+        var timestamp: Timestamp
+    }
+
+    /// Deletes records by raising the log start offset.
+    ///
+    /// - Parameter offset: The new log start offset; `nil` for the high watermark.
+    /// - Returns: The log start offset now.
+    public func deleteRecords(before offset: Offset?) async throws(Fault) -> Offset {
+        let result = await withUnsafeContinuation {
+            (continuation: UnsafeContinuation<Result<Offset, Fault>, Never>) in
+            deleteRecords(before: offset) { continuation.resume(returning: $0) }
+        }
+        return try result.get()
+    }
+
+    /// Deletes records like ``deleteRecords(before:)``, and calls back once that is committed.
+    package func deleteRecords(
+        before offset: Offset?, then complete: @escaping @Sendable (Result<Offset, Fault>) -> Void
+    ) {
+        let isTaken = shard.submit(.deleteRecords(of: self, before: offset, then: complete))
+        if !isTaken { complete(.failure(.stopping)) }
+    }
+
+    /// Has the damaged index of a segment rebuilt; takes the segment's base offset.
+    package func rebuildIndex(of segment: Offset) {
+        shard.submit(.rebuildIndex(of: self, segment: segment))
+    }
+
+    /// The bytes that wait to be written.
+    package var queuedBytes: Int { inbox.withLock { $0.byteCount } }
+
+    /// The size of the log in bytes; 0 if it cannot be read.
+    package var size: UInt64 { published.withLock { $0.snapshot?.size ?? 0 } }
+
+    /// The state of a partition at one moment.
+    package struct Glance: Sendable {
+        package var snapshot: LogSnapshot?
+        package var state: PartitionState
+        package var isLeading: Bool
+        package var isDamaged: Bool
+    }
+
+    package var glance: Glance {
+        published.withLock { published in
+            Glance(
+                snapshot: published.snapshot, state: published.state,
+                isLeading: published.leadingTerm != nil,
+                isDamaged: !published.found.isEmpty || published.snapshot?.damages.isEmpty == false)
+        }
+    }
+
+    /// The partition's bounds, size and state.
+    public func describe() async -> PartitionDescription {
+        published.withLock { published in
+            PartitionDescription(
+                number: number, logStartOffset: published.snapshot?.logStartOffset ?? .zero,
+                highWatermark: published.snapshot?.highWatermark ?? .zero,
+                sizeBytes: published.snapshot?.size ?? 0,
+                segmentCount: published.snapshot?.segmentCount ?? 0,
+                state: published.state.rawValue,
+                damaged: ((published.snapshot?.damages ?? []) + published.found).map(\.offsets))
+        }
+    }
+
+    /// The last published state of the log.
+    package func snapshot() throws(Fault) -> LogSnapshot {
+        let result = published.withLock { published -> Result<LogSnapshot, Fault> in
+            if let snapshot = published.snapshot { return .success(snapshot) }
+            return .failure(
+                published.refusal ?? Fault(.internalError, "\(name) has nothing published"))
+        }
+        return try result.get()
+    }
+}
+
+// MARK: - Calls of the log thread
+
+extension Partition {
+    /// Publishes a snapshot to readers, and wakes the waiters whose offset it passes.
+    ///
+    /// - Parameter isSole: Whether no other server can know more committed records.
+    func publish(_ snapshot: LogSnapshot, state: PartitionState, isSole: Bool) {
+        let woken = published.withLock { published -> [any RecordsWaiter] in
+            precondition(
+                snapshot.highWatermark >= published.snapshot?.highWatermark ?? .zero,
+                "the high watermark fell")
+            published.snapshot = snapshot
+            published.state = state
+            published.isSole = isSole
+            guard !published.waiters.isEmpty else { return [] }
+            var woken: [any RecordsWaiter] = []
+            published.waiters.removeAll { entry in
+                guard entry.offset < snapshot.highWatermark else { return false }
+                woken.append(entry.waiter)
+                return true
+            }
+            return woken
+        }
+        for waiter in woken { waiter.wake(.success(())) }
+    }
+
+    /// Records damage that was found while the log is open.
+    func note(_ damage: Damage) {
+        published.withLock { published in
+            guard !published.found.contains(damage), published.found.count < 1000 else { return }
+            published.found.append(damage)
+        }
+    }
+
+    /// Refuses all further appends, and wakes callers that wait for room.
+    func refuseAppends(_ fault: Fault) {
+        let waiters = inbox.withLock { inbox in
+            inbox.refusal = inbox.refusal ?? fault
+            return inbox.release(0)
+        }
+        for waiter in waiters { waiter() }
+    }
+
+    /// The fault that the partition was withdrawn with, if it was.
+    package var withdrawal: Fault? { published.withLock { $0.refusal } }
+
+    /// Accepts appends and reads again after the log was reopened.
+    ///
+    /// If acknowledged records were lost because they were not synced yet, the high watermark
+    /// falls, as after a restart.
+    func resume(_ snapshot: LogSnapshot, state: PartitionState) {
+        published.withLock { published in
+            published.snapshot = snapshot
+            published.state = state
+            published.refusal = nil
+        }
+        inbox.withLock { $0.refusal = nil }
+    }
+
+    /// Ends the partition and fails its queued appends.
+    func end(because fault: Fault) {
+        setLeading(inTerm: nil)
+        withdraw(fault, state: .failed)
+        for entry in inbox.withLock({ $0.takeAll() }) { entry.pending.complete(.failure(fault)) }
+    }
+
+    /// Refuses appends and fails all waiters; reads go on only with `keepingSnapshot`.
+    func withdraw(_ fault: Fault, state: PartitionState, keepingSnapshot: Bool = false) {
+        refuseAppends(fault)
+        let woken = published.withLock { published -> [any RecordsWaiter] in
+            published.refusal = published.refusal ?? fault
+            published.state = state
+            if !keepingSnapshot { published.snapshot = nil }
+            defer { published.waiters = [] }
+            return published.waiters.map(\.waiter) + published.takeLeaderWaiters()
+        }
+        for waiter in woken { waiter.wake(.failure(fault)) }
+    }
+}
+
+/// The availability of a partition.
+///
+/// Servers tell each other the place of a case, so new ones come last.
+package enum PartitionState: String, Sendable, CaseIterable {
+    case online
+    case readOnly = "read-only"
+    case failed
+    /// The replicas are on other servers.
+    case elsewhere
+}
+
+extension Record {
+    /// The most bytes that the record takes in a batch.
+    package var encodedSizeMax: Int {
+        var size = 40 + (key?.count ?? 0) + (value?.count ?? 0)
+        for header in headers {
+            size += 10 + header.name.utf8.count + (header.value?.count ?? 0)
+        }
+        return size
+    }
+}
+
+extension TopicSettings {
+    /// The codec that batches are compressed with; `nil` keeps the producer's.
+    var codec: CompressionCodec? {
+        switch compression {
+        case .producer: nil
+        case .uncompressed: CompressionCodec.none
+        case .gzip: .gzip
+        case .snappy: .snappy
+        case .lz4: .lz4
+        case .zstd: .zstd
+        }
+    }
+}

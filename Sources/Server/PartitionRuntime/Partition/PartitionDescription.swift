@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Records
+
+/// A partition as users see it.
+public struct PartitionDescription: Sendable, Equatable {
+    public var number: Int
+    public var logStartOffset: Offset
+    public var highWatermark: Offset
+    public var sizeBytes: UInt64
+    public var segmentCount: Int
+    /// `online`, `read-only`, `failed`, or `elsewhere` if the replicas are on other servers.
+    public var state: String
+    /// Ranges of offsets that cannot be read.
+    public var damaged: [Range<Int64>]
+
+    package init(
+        number: Int, logStartOffset: Offset, highWatermark: Offset, sizeBytes: UInt64,
+        segmentCount: Int, state: String, damaged: [Range<Int64>]
+    ) {
+        self.number = number
+        self.logStartOffset = logStartOffset
+        self.highWatermark = highWatermark
+        self.sizeBytes = sizeBytes
+        self.segmentCount = segmentCount
+        self.state = state
+        self.damaged = damaged
+    }
+
+    /// Whether the offsets and the size are known: those of a partition that is `elsewhere` are 0.
+    public var isKnown: Bool { state != PartitionState.elsewhere.rawValue }
+}
+
+/// A position to look up in a partition.
+public enum OffsetQuery: Sendable, Equatable {
+    case earliest
+    case latest
+    case offset(Offset)
+    /// The first record at or after a time.
+    case timestamp(Timestamp)
+    /// A number of records before the end.
+    case last(Int64)
+}
+
+/// An offset that was found, and the bounds of its partition.
+public struct FoundOffset: Sendable, Equatable {
+    public var offset: Offset
+    /// The record's timestamp, when it was found by time.
+    public var timestamp: Timestamp?
+    public var logStartOffset: Offset
+    public var highWatermark: Offset
+
+    package init(
+        offset: Offset, timestamp: Timestamp? = nil, logStartOffset: Offset, highWatermark: Offset
+    ) {
+        self.offset = offset
+        self.timestamp = timestamp
+        self.logStartOffset = logStartOffset
+        self.highWatermark = highWatermark
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Replication
+internal import Threading
+
+extension LogThread {
+    /// Transfers a log between the log thread and the threads that open and close it.
+    ///
+    /// `@unchecked Sendable`: the sender does not use the log after handing it over.
+    struct Handover: @unchecked Sendable {
+        let log: PartitionReplica
+    }
+}
+
+extension LogThread.Handover {
+    /// Opens the log of a partition; blocks while it is recovered.
+    ///
+    /// - Parameters:
+    ///   - record: The group's latest record in the journal of votes.
+    ///   - isSucceeding: Whether the partition was in use before, with another log or without one.
+    static func open(
+        _ partition: Partition, by spec: ReplicaSpec, record: HardStateRecord?,
+        isSucceeding: Bool = false
+    ) -> Result<Self, Fault> {
+        Result { () throws(Fault) in
+            var random = SystemRandomNumberGenerator()
+            let replica = try spec.open(
+                in: partition.disk.directory, record: record, now: partition.disk.clock.now,
+                seed: random.next())
+            if spec.folder != nil { report(replica.log.recovery, of: partition) }
+            return Self(
+                log: PartitionReplica(
+                    partition: partition, replica: replica, spec: spec, isSucceeding: isSucceeding))
+        }
+    }
+
+    /// Closes a log that the log thread has released, and fails its pending calls.
+    func close() {
+        do throws(LogError) {
+            try log.replica.close()
+        } catch {
+            log.partition.disk.observe(.closingFailed(log.partition, error))
+        }
+        log.publish()
+        log.abandon(.stopping)
+    }
+
+    private static func report(_ recovery: RecoveryReport, of partition: Partition) {
+        let disk = partition.disk
+        if recovery.cutBytes > 0 {
+            disk.observe(.tornTailCut(partition, bytes: recovery.cutBytes))
+        }
+        for name in recovery.strayNames { disk.observe(.strayFile(partition, name: name)) }
+        if recovery.checkpointWasLost, !recovery.isNew {
+            disk.observe(.checkpointLost(partition))
+        }
+        for damage in recovery.damages { disk.observe(.damaged(partition, damage)) }
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+internal import HostCore
+internal import RaftCore
+internal import Replication
+internal import Threading
+
+// Performs the outputs of the node.
+extension LogThread {
+    /// Ends a turn of the node and performs its outputs.
+    mutating func endTurn() {
+        let outputs = host.endTurn()
+        // The control plane knows a leader before the callers that wait for one are woken.
+        report(host.takeReports())
+        for output in outputs { perform(output) }
+    }
+
+    /// Passes reports to the control plane.
+    func report(_ reports: [ReplicaReport]) {
+        guard !reports.isEmpty else { return }
+        // Callers that wait for a leader look it up, with its term, as soon as there is one.
+        for case .leader(let group, .some, let term) in reports {
+            log(of: group)?.partition.setTerm(term)
+        }
+        shard.hooks.report(reports)
+    }
+
+    private mutating func perform(_ output: ReplicaNode.Output) {
+        switch output {
+        case .send(let message):
+            guard !disk.isRetired else { return }
+            node.noteWaiting(shard.hooks.send(message), for: message.to)
+        case .sync(let round):
+            beginWatch(of: round)
+            SyncWork(round).run(
+                on: disk.syncers, fileSystem: disk.directory.fileSystem,
+                directory: disk.directory.path, thenTelling: shard.queue)
+        case .read(let read):
+            let queue = shard.queue
+            disk.readers.submit { queue.push(.read(read, read.run())) }
+        case .remove(let replica, let removal):
+            guard let log = replica.partitionReplica else { return }
+            jobs.add(SegmentRemovalJob(partition: log.partition, removal: removal))
+        // The host reports these.
+        case .expired: break
+        case .changed(let replica):
+            guard let log = replica.partitionReplica else { return }
+            log.publish()
+            log.answerDeletions()
+            observeFailure(of: log)
+            if log.isHeldBack { shard.submit(.ready(log.partition)) }
+        case .answered(let replica, let count, let areCommitted):
+            replica.partitionReplica?.answer(count, areCommitted: areCommitted && !disk.isRetired)
+        case .event(let replica, let event):
+            if let log = replica.partitionReplica { note(event, of: log) }
+        case .journalFailed(let error):
+            disk.observe(.journalFailed(error))
+            for log in logs { log.failJournal(error) }
+        }
+    }
+
+    private func note(_ event: ReplicaEvent, of log: PartitionReplica) {
+        switch event {
+        case .roleChanged(let report): log.note(report)
+        case .readReady(let read, _):
+            // The callers may read at once.
+            log.publish()
+            for callback in log.confirmations.end(read) { callback(.success(())) }
+        case .readFailed(let read):
+            for callback in log.confirmations.end(read) { callback(.failure(log.notLeader)) }
+        case .diskFull:
+            disk.noteFull()
+            if log.isHeldBack, let refusal = disk.refusal { log.refuseWaiting(refusal) }
+        case .housekeepingFailed(let error):
+            disk.observe(.housekeepingFailed(log.partition, error))
+        case .observed(let observation): disk.observe(.replica(log.partition, observation))
+        case .membersChanged: log.partition.setSole(log.isSole)
+        case .committed, .changeEnded, .transferEnded, .failed: break
+        }
+    }
+
+    private func observeFailure(of log: PartitionReplica) {
+        guard let failure = log.takeFailure() else { return }
+        if failure.reason == .noSpace { disk.noteFull() }
+        if log.isRevivable {
+            disk.observe(.resourcesLacking(log.partition, failure))
+        } else {
+            disk.observe(.storageFailed(log.partition, failure))
+        }
+    }
+}

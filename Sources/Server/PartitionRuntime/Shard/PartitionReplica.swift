@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import DequeModule
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import Meters
+internal import RaftCore
+internal import Records
+internal import Replication
+internal import Synchronization
+internal import Traces
+
+/// The log thread's state for a partition's replica: its callers, and how it reopens.
+///
+/// Owned by the log thread.
+final class PartitionReplica {
+    let partition: Partition
+    let replica: Replica
+    var log: Log { replica.log }
+    /// Batches that the node was given and has not answered, in order.
+    private var unanswered: Deque<Unanswered> = []
+    /// Measures how long the batches take.
+    var watch = AppendWatch()
+    /// Deletions of records that are not committed yet.
+    var deletions: [PendingDeletion] = []
+    /// Whether batches stay in the inbox until the node takes them.
+    private(set) var isHeldBack = false
+    private var hasReportedFailure = false
+    private var journalFailure: FileError?
+    /// How the log was opened, with the present settings.
+    var spec: ReplicaSpec
+    /// Whether readers still see the snapshot from before the log was reopened.
+    private var isSucceeding: Bool
+    /// Callers that wait until the replica's leadership is confirmed.
+    var confirmations = LeadershipConfirmations()
+    /// Finds out which replicas keep up with the leader.
+    var followerWatch = FollowerWatch()
+    private var arrivals: ArrivalWatch
+    /// The latest timestamp in the last appended batches.
+    private(set) var latestTime = Timestamp.none
+
+    /// A batch that waits for its outcome.
+    private struct Unanswered {
+        var pending: PendingBatch
+        var appended: Appended
+        var byteCount: Int
+        var start: AppendWatch.Start
+        /// The traced requests that the batch came with.
+        var traces: [TraceContext]
+    }
+
+    /// The log thread's state for a partition's replica.
+    ///
+    /// - Parameter isSucceeding: Whether the partition had a log before in this process, or was
+    ///   withdrawn for lack of one.
+    init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool = false) {
+        self.spec = spec
+        self.isSucceeding = isSucceeding
+        self.partition = partition
+        self.replica = replica
+        arrivals = ArrivalWatch(replica, of: partition)
+        partition.setTerm(replica.log.term)
+    }
+
+    // MARK: Appending
+
+    /// Gives all batches in the partition's inbox to the node, which appends them with one write.
+    ///
+    /// - Parameter beforeRefusing: Called with a failure before the waiting callers learn of it.
+    /// - Returns: The bytes that were taken, and the failure, if any.
+    func appendWaiting(
+        to node: ReplicaNode, beforeRefusing: (LogError) -> Void = { _ in }
+    ) -> (bytes: Int, failure: LogError?) {
+        let entries = partition.inbox.withLock { inbox -> [Inbox.Entry] in
+            // A replica that has failed will not lead: it refuses what waits for that.
+            isHeldBack =
+                inbox.hasBatches && failure == nil
+                && !node.takesBatches(of: inbox.byteCountWhenTaken, for: replica)
+            return isHeldBack ? [] : inbox.takeAll()
+        }
+        return entries.isEmpty ? (0, nil) : append(entries, to: node, beforeRefusing)
+    }
+
+    private func append(
+        _ taken: [Inbox.Entry], to node: ReplicaNode, _ beforeRefusing: (LogError) -> Void
+    ) -> (bytes: Int, failure: LogError?) {
+        let entries = taken.contains(where: isLate) ? refuseLate(taken) : taken
+        guard !entries.isEmpty else { return (0, nil) }
+        let taken = Moment.now
+        let bytes = entries.reduce(0) { $0 + $1.buffer.count }
+        // Read the timestamps before the log takes over the buffers.
+        latestTime =
+            log.settings.stampsAppendTime
+            ? node.now.wall
+            : entries.reduce(.none) {
+                max($0, BatchHeader(reading: $1.buffer.bytes).maxTimestamp)
+            }
+        var failure: LogError?
+        do throws(ProposalRefusal) {
+            let result = try node.append(entries.map(\.buffer), bytes: bytes, to: replica)
+            failure = result.failure
+            if let failure { beforeRefusing(failure) }
+            settle(entries, result, taken: taken, now: node.now.wall)
+        } catch {
+            let fault = fault(for: error)
+            for entry in entries { entry.pending.complete(.failure(fault)) }
+        }
+        let waiters = partition.inbox.withLock { $0.release(bytes) }
+        for waiter in waiters { waiter() }
+        return (bytes, failure)
+    }
+
+    /// Whether a batch was meant for an earlier term.
+    private func isLate(_ entry: Inbox.Entry) -> Bool {
+        entry.term.map { $0 != replica.raft.term } ?? false
+    }
+
+    /// Fails the batches that were meant for an earlier term, and returns the others.
+    private func refuseLate(_ entries: [Inbox.Entry]) -> [Inbox.Entry] {
+        let late = entries.filter(isLate)
+        for entry in late { entry.pending.complete(.failure(notLeader)) }
+        let bytes = late.reduce(0) { $0 + $1.buffer.count }
+        let waiters = partition.inbox.withLock { $0.release(bytes) }
+        for waiter in waiters { waiter() }
+        return entries.filter { !isLate($0) }
+    }
+
+    /// Fails the batches that stay in the inbox, as on a full disk.
+    func refuseWaiting(_ fault: Fault) {
+        let entries = partition.inbox.withLock { $0.takeAll() }
+        for entry in entries { entry.pending.complete(.failure(fault)) }
+        let bytes = entries.reduce(0) { $0 + $1.buffer.count }
+        let waiters = partition.inbox.withLock { $0.release(bytes) }
+        for waiter in waiters { waiter() }
+        isHeldBack = false
+    }
+
+    /// Keeps the batches that the node will answer, and fails the others.
+    private func settle(
+        _ entries: [Inbox.Entry], _ result: Log.AppendResult, taken: Moment, now: Timestamp
+    ) {
+        let written = Moment.now
+        for (number, entry) in entries.enumerated() {
+            guard number < result.outcomes.count else {
+                entry.pending.complete(.failure(fault(for: result.failure ?? .closed)))
+                continue
+            }
+            switch result.outcomes[number] {
+            case .appended(let offset), .duplicate(let offset):
+                let isDuplicate =
+                    if case .duplicate = result.outcomes[number] { true } else { false }
+                let appended = Appended(
+                    baseOffset: offset, recordCount: entry.recordCount, term: log.term,
+                    appendTime: now, isDuplicate: isDuplicate,
+                    recordTime: log.settings.stampsAppendTime && !isDuplicate ? now : nil)
+                watch.noteWritten()
+                unanswered.append(
+                    Unanswered(
+                        pending: entry.pending, appended: appended, byteCount: entry.buffer.count,
+                        start: .init(arrived: entry.arrived, taken: taken, written: written),
+                        traces: entry.traces))
+            case .refused(let error):
+                entry.pending.complete(.failure(Fault(error, of: partition.name)))
+            }
+        }
+    }
+
+    /// Completes the first appends that have no outcome yet.
+    func answer(_ count: Int, areCommitted: Bool) {
+        let fault = areCommitted ? nil : uncertainty
+        if areCommitted { measure(count) }
+        for _ in 0..<count {
+            guard let batch = unanswered.popFirst() else {
+                preconditionFailure("an outcome for each append, once")
+            }
+            if !areCommitted { _ = watch.answerNext() }
+            batch.pending.complete(fault.map { .failure($0) } ?? .success(batch.appended))
+        }
+    }
+
+    /// Counts the first batches without an outcome, which are committed now, and their times.
+    private func measure(_ count: Int) {
+        let now = Moment.now
+        var counts = PartitionTraffic.Counts()
+        var areTraced = false
+        let times = unanswered.prefix(count).map { batch in
+            if !batch.traces.isEmpty { areTraced = true }
+            if !batch.appended.isDuplicate {
+                counts.recordsIn += batch.appended.recordCount
+                counts.bytesIn += batch.byteCount
+                counts.batchesIn += 1
+                counts.nanosecondsIn += Int(now - batch.start.arrived)
+            }
+            return AppendWatch.Times(
+                start: batch.start, synced: watch.answerNext(), committed: now)
+        }
+        partition.traffic.addAppended(counts)
+        partition.disk.meters.add(times, isAlone: replica.isAlone)
+        if areTraced { trace(times) }
+    }
+
+    /// Adds the spans of the first batches without an outcome to their traces.
+    private func trace(_ times: [AppendWatch.Times]) {
+        let raft = replica.raft
+        let followers = raft.followers.filter { $0.match >= raft.commit }
+        var spans = AppendSpans(
+            topic: partition.topic, partition: partition.number,
+            followers: followers.compactMap { UInt32(exactly: $0.id.node) })
+        for (batch, times) in zip(unanswered, times) {
+            for trace in batch.traces { spans.add(batch.appended, times, for: trace) }
+        }
+        partition.disk.traces.add(spans.records)
+    }
+
+    /// The fault for batches that may be committed or not.
+    var uncertainty: Fault {
+        failure.map { fault(for: .failed($0)) } ?? notLeader
+    }
+
+    /// The error after which the replica takes no records.
+    private var failure: FileError? { log.failure ?? journalFailure }
+
+    var notLeader: Fault {
+        Fault(.notLeader, "\(partition.name) has another leader, or none at the moment")
+    }
+
+    /// The fault for batches that the log did not take.
+    ///
+    /// If the disk has failed, another replica will lead, and clients should look for it.
+    private func fault(for error: LogError) -> Fault {
+        guard case .failed(let cause) = error, !replica.isAlone else {
+            return Fault(error, of: partition.name)
+        }
+        return Fault(.notLeader, "\(partition.name) gets another leader: \(cause)")
+    }
+
+    func fault(for refusal: ProposalRefusal) -> Fault {
+        switch refusal {
+        case .storageFailed:
+            guard failure == nil, replica.isAlone else { return uncertainty }
+            return Fault(.storageFailed, "\(partition.name): the journal of votes has failed")
+        case .notLeader, .staleTerm:
+            if replica.isDamaged {
+                return Fault(.readOnly(log.recovery.damages), of: partition.name)
+            }
+            return uncertainty
+        case .transferring, .tooMuchUncommitted:
+            return Fault(.overloaded, "\(partition.name) waits for its followers")
+        }
+    }
+
+    // MARK: Publishing
+
+    /// Publishes committed records to readers, and whether this replica leads.
+    func publish() {
+        arrivals.look(at: replica, of: partition)
+        let failure = failure
+        let state: PartitionState =
+            failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
+        if isSucceeding {
+            if let failure { return fail(failure) }
+            // After a restart a follower knows less to be committed, until it hears its leader.
+            guard replica.isAlone || log.highWatermark >= partition.highWatermark else { return }
+            isSucceeding = false
+            partition.resume(log.snapshot, state: state)
+        }
+        partition.publish(log.snapshot, state: state, isSole: isSole)
+        if let failure { fail(failure) }
+        partition.setLeading(
+            inTerm: replica.isReady && failure == nil ? replica.raft.term : nil)
+    }
+
+    /// Whether no other server can know more committed records.
+    ///
+    /// The last other replica may have led the group until just now; then this one has its records,
+    /// but not all of them are known to be committed.
+    var isSole: Bool {
+        let hasFailed = failure != nil || replica.isDamaged
+        return replica.isAlone
+            && (replica.isReady || hasFailed || replica.raft.commit == replica.raft.lastIndex)
+    }
+
+    /// Publishes whether the partition has a leader elsewhere.
+    func note(_ report: RoleReport) {
+        if report.role != .leader { partition.setLeading(inTerm: nil) }
+        partition.setFollowing(report.role == .follower && report.leader != nil)
+    }
+
+    // MARK: Ending
+
+    /// Fails the partition after an error of the journal: terms and votes cannot be saved.
+    func failJournal(_ error: FileError) {
+        journalFailure = error
+        fail(error)
+        refuseWaiting(uncertainty)
+    }
+
+    /// Refuses appends after a failed write or sync; the node answers those that it has.
+    private func fail(_ error: FileError) {
+        partition.withdraw(
+            fault(for: .failed(error)), state: .failed, keepingSnapshot: true)
+    }
+
+    /// Ends the partition, whose replica was removed from the node, and fails its pending appends.
+    func abandon(_ fault: Fault) {
+        partition.end(because: fault)
+        failUnanswered(fault)
+    }
+
+    /// Fails the calls that the node had not answered when the replica was removed.
+    func failUnanswered(_ fault: Fault? = nil) {
+        let fault = fault ?? uncertainty
+        while let batch = unanswered.popFirst() {
+            _ = watch.answerNext()
+            batch.pending.complete(.failure(fault))
+        }
+        failDeletions(fault)
+        for callback in confirmations.endAll() { callback(.failure(fault)) }
+    }
+
+    /// Whether the log has failed in a way that can pass, and can be reopened.
+    var isRevivable: Bool { log.failure?.isPassing == true }
+
+    /// Returns the log's failure once, to be reported in the server's log.
+    func takeFailure() -> FileError? {
+        guard let failure = log.failure, !hasReportedFailure else { return nil }
+        hasReportedFailure = true
+        return failure
+    }
+}
+
+extension Replica {
+    /// The log thread's state for the replica; `nil` once it was removed.
+    var partitionReplica: PartitionReplica? { owner as? PartitionReplica }
+}
