@@ -89,7 +89,7 @@ extension Group {
 
 extension GroupRecord {
     /// The group that the record is about.
-    var groupID: String {
+    package var groupID: String {
         switch self {
         case .group(let id, _): id
         case .offset(let group, _, _): group

@@ -67,25 +67,51 @@ extension GroupRecord {
     ///
     /// Allocates no more than a constant times the bytes' size.
     public init(key: [UInt8], value: [UInt8]?) throws(GroupRecordError) {
-        var reader = FactReader(key)
-        try reader.expectVersion(Self.version)
-        let kind = try reader.integer(UInt8.self, "the kind")
-        switch kind {
-        case 1:
-            let id = try reader.text("the group's id")
-            try reader.expectEnd("the key")
-            self = .group(id: id, try value.map(Self.metadata))
-        case 2:
-            let group = try reader.text("the group's id")
-            let topic = try reader.text("the topic")
-            let partition = try reader.integer(Int32.self, "the partition")
-            try reader.expectEnd("the key")
-            self = .offset(
-                group: group, TopicPartition(topic: topic, partition: partition),
-                try value.map(Self.committed))
-        default:
-            throw .unknownKind(kind)
+        // Only the kinds 1 and 2 have a known layout.
+        if key.count >= 2, key[0] == Self.version, key[1] != 1, key[1] != 2 {
+            throw .unknownKind(key[1])
         }
+        let (group, partition) = try Self.decode(key, "the key", Self.subject)
+        guard let partition else {
+            let metadata = try value.map { bytes throws(GroupRecordError) in
+                try Self.decode(bytes, "the group", Self.metadata)
+            }
+            self = .group(id: group, metadata)
+            return
+        }
+        let committed = try value.map { bytes throws(GroupRecordError) in
+            try Self.decode(bytes, "the offset", Self.committed)
+        }
+        self = .offset(group: group, partition, committed)
+    }
+
+    /// Checks the version, and reads the fields behind it, which must fill the bytes.
+    private static func decode<Value>(
+        _ bytes: [UInt8], _ what: String,
+        _ fields: (inout ByteReader) throws(ByteReader.Malformed) -> Value
+    ) throws(GroupRecordError) -> Value {
+        if let found = bytes.first, found != version { throw .unknownVersion(found) }
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
+            _ = try reader.integer(UInt8.self)
+            let value = try fields(&reader)
+            try reader.expectEnd()
+            return value
+        } catch {
+            let position = bytes.count - reader.remainingCount
+            throw .malformed("\(what) is invalid at byte \(position) of \(bytes.count)")
+        }
+    }
+
+    /// Reads a key: the group, and the partition if the fact is an offset.
+    private static func subject(
+        _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> (String, TopicPartition?) {
+        let kind = try reader.integer(UInt8.self)
+        let group = try reader.requiredText()
+        guard kind == 2 else { return (group, nil) }
+        let topic = try reader.requiredText()
+        return (group, TopicPartition(topic: topic, partition: try reader.integer()))
     }
 
     private static func encode(_ metadata: GroupMetadata) -> [UInt8] {
@@ -113,44 +139,41 @@ extension GroupRecord {
         return bytes
     }
 
-    private static func metadata(_ bytes: [UInt8]) throws(GroupRecordError) -> GroupMetadata {
-        var reader = FactReader(bytes)
-        try reader.expectVersion(version)
-        let generation = try reader.integer(Int32.self, "the generation")
-        let stateTime = try reader.integer(Int64.self, "the time of the state")
-        let protocolType = try reader.text("the protocol type")
-        let protocolName = try reader.optionalText("the protocol's name")
-        let leaderID = try reader.optionalText("the leader's id")
-        let count = try reader.integer(UInt32.self, "the number of members")
-        var members: [GroupMetadata.Member] = []
-        for _ in 0..<count { members.append(try member(&reader)) }
-        try reader.expectEnd("the group")
+    private static func metadata(
+        _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> GroupMetadata {
+        let generation = try reader.integer(Int32.self)
+        let stateTime = try reader.integer(Int64.self)
+        let protocolType = try reader.requiredText()
+        let protocolName = try reader.optionalText()
+        let leaderID = try reader.optionalText()
+        let members = try reader.list(UInt32.self, of: member)
         return GroupMetadata(
             generation: generation, protocolType: protocolType, protocolName: protocolName,
             leaderID: leaderID, stateTime: stateTime, members: members)
     }
 
     private static func member(
-        _ reader: inout FactReader
-    ) throws(GroupRecordError) -> GroupMetadata.Member {
+        _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> GroupMetadata.Member {
         var member = GroupMetadata.Member(
-            memberID: try reader.text("a member's id"),
-            instanceID: try reader.optionalText("an instance id"),
-            clientID: try reader.text("a client's id"),
-            clientHost: try reader.text("a client's host"),
-            sessionTimeout: Int64(try reader.integer(Int32.self, "a session timeout")),
-            rebalanceTimeout: Int64(try reader.integer(Int32.self, "a rebalance timeout")),
+            memberID: try reader.requiredText(),
+            instanceID: try reader.optionalText(),
+            clientID: try reader.requiredText(),
+            clientHost: try reader.requiredText(),
+            sessionTimeout: Int64(try reader.integer(Int32.self)),
+            rebalanceTimeout: Int64(try reader.integer(Int32.self)),
             protocols: [], assignment: [])
         guard member.sessionTimeout >= 0, member.rebalanceTimeout >= 0 else {
-            throw .malformed("a timeout below 0")
+            throw ByteReader.Malformed()
         }
-        let count = try reader.integer(UInt16.self, "the number of protocols")
+        let count = try reader.integer(UInt16.self)
         for _ in 0..<count {
-            let name = try reader.text("a protocol's name")
+            let name = try reader.requiredText()
             member.protocols.append(
-                JoinGroup.Offer(name: name, metadata: try reader.blob("a protocol's metadata")))
+                JoinGroup.Offer(name: name, metadata: try reader.blob()))
         }
-        member.assignment = try reader.blob("an assignment")
+        member.assignment = try reader.blob()
         return member
     }
 
@@ -165,17 +188,16 @@ extension GroupRecord {
         return bytes
     }
 
-    private static func committed(_ bytes: [UInt8]) throws(GroupRecordError) -> CommittedOffset {
-        var reader = FactReader(bytes)
-        try reader.expectVersion(version)
-        let topicID = try reader.integer(UInt128.self, "the topic's id")
-        let offset = try reader.integer(Int64.self, "the offset")
-        let leaderEpoch = try reader.integer(Int32.self, "the leader epoch")
-        let commitTime = try reader.integer(Int64.self, "the time of the commit")
-        let expireTime = try reader.integer(Int64.self, "the time of expiry")
-        guard expireTime >= -1 else { throw .malformed("a time of expiry below -1") }
-        let metadata = try reader.text("the metadata")
-        try reader.expectEnd("the offset")
+    private static func committed(
+        _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> CommittedOffset {
+        let topicID = try reader.integer(UInt128.self)
+        let offset = try reader.integer(Int64.self)
+        let leaderEpoch = try reader.integer(Int32.self)
+        let commitTime = try reader.integer(Int64.self)
+        let expireTime = try reader.integer(Int64.self)
+        guard expireTime >= -1 else { throw ByteReader.Malformed() }
+        let metadata = try reader.requiredText()
         return CommittedOffset(
             topicID: topicID, offset: Offset(offset), leaderEpoch: leaderEpoch,
             metadata: metadata, commitTime: Timestamp(milliseconds: commitTime),
@@ -199,5 +221,25 @@ extension [UInt8] {
     fileprivate mutating func appendBlob(_ blob: [UInt8]) {
         appendBigEndian(UInt32(blob.count))
         append(contentsOf: blob)
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func requiredText() throws(Malformed) -> String {
+        guard let text = try optionalText() else { throw Malformed() }
+        return text
+    }
+
+    fileprivate mutating func optionalText() throws(Malformed) -> String? {
+        let size = try integer(UInt16.self)
+        guard size != .max else { return nil }
+        guard let text = String(validating: try fixed(Int(size)), as: UTF8.self) else {
+            throw Malformed()
+        }
+        return text
+    }
+
+    fileprivate mutating func blob() throws(Malformed) -> [UInt8] {
+        try fixed(Int(try integer(UInt32.self)))
     }
 }
