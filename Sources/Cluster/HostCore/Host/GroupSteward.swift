@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import RaftCore
+internal import Records
+internal import Replication
+
+
+/// Brings each group that is led here to its ``GroupGoal``: its members, then its leader.
+///
+/// A step that cannot be made yet is refused by the group, and tried again at the next look.
+final class GroupSteward {
+    /// The steward's state for an open replica.
+    private final class Charge {
+        var syncingAlone: SyncPolicy
+        var attention = Attention()
+        /// The voters in sync that were reported last.
+        var inSync: (term: Term, servers: [UInt32])?
+        /// When the replica was elected or began a transfer, in milliseconds of the monotonic clock.
+        var lastTransfer: Int64?
+
+        init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
+    }
+
+    /// The most leaderships that are transferred in a second, and that a server gives away in a second
+    /// if it may not lead.
+    private static let (transfersMax, departuresMax) = (10, 100)
+    /// Milliseconds between two attempts of such a server to give a group away.
+    private static let departurePause: Int64 = 5000
+
+    private let node: ReplicaNode
+    /// Milliseconds between two transfers of one group.
+    private let leaderPause: Int64
+    private var charges: [GroupID: Charge] = [:]
+    /// A goal may come before its replica, and outlives a reopening.
+    private var goals: [GroupID: GroupGoal] = [:]
+    /// `nil` until the control plane has set it.
+    var policy: LeaderPolicy? { didSet { version &+= 1 } }
+    /// Incremented with each change of a goal or the policy.
+    private var version: UInt64 = 0
+
+    private var own: UInt32 { UInt32(truncatingIfNeeded: node.settings.node) }
+    /// Whether this server is to give all its groups away.
+    private var isLeaving: Bool { policy.map { !$0.eligible.contains(own) } ?? false }
+
+    init(_ node: ReplicaNode, leaderPause: Int64) {
+        self.node = node
+        self.leaderPause = leaderPause
+    }
+
+    func add(_ replica: Replica, syncingAlone: SyncPolicy) {
+        charges[replica.group] = Charge(syncingAlone: syncingAlone)
+        tendSyncing(of: replica)
+    }
+
+    func remove(_ group: GroupID) { charges[group] = nil }
+
+    func setGoal(_ goal: GroupGoal?, of group: GroupID) {
+        goals[group] = goal
+        version &+= 1
+    }
+
+    func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
+
+    /// Looks at the replicas for which something may have changed, and returns them.
+    func tend(into reports: inout [ReplicaReport]) -> [Replica] {
+        var active: [Replica] = []
+        var settled: [SettledGroup] = []
+        for replica in node.sortedReplicas {
+            guard let charge = charges[replica.group],
+                charge.attention.isDue(inputCount: replica.inputCount, view: version)
+            else { continue }
+            active.append(replica)
+            tendSyncing(of: replica)
+            if isUnfinished(replica) { charge.attention.renew() }
+            guard replica.isReady else { continue }
+            if let group = tendMembers(of: replica) { settled.append(group) }
+            watchFollowers(of: replica, charge, into: &reports)
+        }
+        moveLeaders(of: active)
+        if !settled.isEmpty { reports.append(.settled(settled)) }
+        return active
+    }
+
+    /// Whether a replica has something to do that does not depend on new events alone.
+    private func isUnfinished(_ replica: Replica) -> Bool {
+        let raft = replica.raft
+        // A follower without its leader's entries lags once enough time has passed.
+        guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
+        guard let goal = goals[replica.group] else { return false }
+        return goal.members != nil || goal.leader.map { $0 != own } ?? false || isLeaving
+    }
+
+    private func watchFollowers(
+        of replica: Replica, _ charge: Charge, into reports: inout [ReplicaReport]
+    ) {
+        let raft = replica.raft
+        let inSync = (raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id) + [raft.id])
+            .map(\.server).sorted()
+        guard charge.inSync?.term != raft.term || charge.inSync?.servers != inSync else { return }
+        charge.inSync = (raft.term, inSync)
+        reports.append(.inSync(replica.group, term: raft.term, inSync))
+    }
+
+    // MARK: Members
+
+    /// Takes the next step to the wanted members; returns the group if it has them.
+    private func tendMembers(of replica: Replica) -> SettledGroup? {
+        guard let goal = goals[replica.group], let wanted = goal.members,
+            replica.raft.membersAreSettled
+        else { return nil }
+        let current = replica.raft.configuration
+        guard current != wanted else {
+            return goal.assignment > 0
+                ? SettledGroup(group: replica.group, assignment: goal.assignment) : nil
+        }
+        // Other replicas count on what this one calls durable.
+        guard replica.syncing == .always, replica.isSynced,
+            let next = MemberPlan.next(
+                current: (current.voters, current.learners),
+                wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
+        else { return nil }
+        // A quiet group does not notice that a learner has caught up.
+        node.perform(.wake, of: replica.group)
+        node.perform(
+            .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
+        return nil
+    }
+
+    // MARK: Syncing
+
+    func setSyncingAlone(_ syncing: SyncPolicy, of group: GroupID) {
+        charges[group]?.syncingAlone = syncing
+    }
+
+    /// When a log is to be synced: always while other servers have, or are to have, replicas of it.
+    ///
+    /// They could hold records that a power cut takes from this one.
+    func syncing(of replica: Replica) -> SyncPolicy {
+        let isAlone =
+            replica.raft.configuration.members == [replica.id] && replica.raft.membersAreSettled
+            && goals[replica.group]?.members == nil
+        return isAlone ? charges[replica.group]?.syncingAlone ?? .always : .always
+    }
+
+    private func tendSyncing(of replica: Replica) {
+        let syncing = syncing(of: replica)
+        if syncing != replica.syncing { node.setSyncing(syncing, of: replica) }
+    }
+
+    // MARK: Leaders
+
+    /// Gives groups to the servers that should lead them, once nothing else moves.
+    ///
+    /// A server on which an operator works gives all away, and so does one whose disk is full, since
+    /// the other replicas can take records.
+    private func moveLeaders(of replicas: [Replica]) {
+        let isLeaving = isLeaving
+        guard let policy, isLeaving || !policy.isMoving else { return }
+        let now = node.now.milliseconds
+        let pause = isLeaving ? min(Self.departurePause, leaderPause) : leaderPause
+        var room = isLeaving ? Self.departuresMax : Self.transfersMax
+        for replica in replicas where room > 0 && replica.isReady {
+            let preferred = goals[replica.group]?.leader
+            guard let charge = charges[replica.group], isLeaving || preferred != own,
+                charge.lastTransfer.map({ now - $0 >= pause }) ?? true
+            else { continue }
+            let raft = replica.raft
+            let heirs = raft.followers.filter { follower in
+                follower.isVoter && follower.isActive && policy.eligible.contains(follower.id.server)
+                    && (follower.closeTicks >= raft.settings.electionTicks
+                        || follower.match == raft.lastIndex)
+                    && (isLeaving || follower.id.server == preferred)
+            }
+            guard let heir = heirs.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
+                continue
+            }
+            charge.lastTransfer = now
+            room -= 1
+            node.perform(.transfer(to: heir.id), of: replica.group)
+        }
+    }
+
+    /// Begins to transfer a group to a server.
+    func transfer(_ group: GroupID, to server: UInt32) throws(Fault) {
+        guard let replica = node.replica(of: group), replica.isReady else {
+            throw Fault(.notLeader, "another server leads the group")
+        }
+        let heir = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
+        guard let heir else { throw Fault(.overloaded, "server \(server) has no vote yet") }
+        node.perform(.transfer(to: heir.id), of: group)
+    }
+
+    /// Begins to transfer all groups that have other voters, and returns them.
+    func handOver() -> [GroupID] {
+        node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
+            let voters = replica.raft.configuration.voters
+            let heir = replica.raft.followers
+                .filter { $0.isActive && voters.contains($0.id) }
+                .max { ($0.match, $0.id) < ($1.match, $1.id) }
+            guard let heir else { return nil }
+            node.perform(.transfer(to: heir.id), of: replica.group)
+            return replica.group
+        }
+    }
+}

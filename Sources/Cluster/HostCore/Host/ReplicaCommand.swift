@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+package import RaftCore
+package import Records
+package import Replication
+
+
+/// A command of the control plane to a server's replicas; each takes effect after those before it.
+package enum ReplicaCommand: Sendable {
+    /// Open replicas; one that cannot be opened fails the calls to its partition.
+    ///
+    /// - Parameter areNew: Whether the replicas have just been assigned, so that their folders are
+    ///   made together, with one sync.
+    case open([ReplicaSpec], areNew: Bool)
+    /// Close replicas for good and forget their votes; their files are not touched afterwards.
+    case release([GroupID], because: Fault)
+    /// Remove folders in the background.
+    case remove([ReplicaFolder])
+    /// Apply a topic's settings to its open replicas, and to those that wait to be reopened.
+    case configure([GroupID], TopicSettings)
+    /// A command that needs no I/O of the owner.
+    case host(HostCommand)
+}
+
+/// A command to a ``ReplicaHost``.
+package enum HostCommand: Sendable {
+    /// Set the state to which the leader of a group brings it; `nil` for none.
+    case setGoal(GroupGoal?, of: GroupID)
+    case setLeaderPolicy(LeaderPolicy)
+    /// Exchange no more messages with these servers, which were given up for good.
+    case refuse(Set<UInt32>)
+    case peerFound(UInt32)
+    case peerLost(UInt32)
+    case peerClock(Timestamp, of: UInt32)
+    /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
+    case applyRetention([ExpiredRecords])
+    case setCopyRate(bytesPerSecond: Int)
+}
+
+/// A request to a ``ReplicaHost`` that has a response.
+package enum HostRequest: Sendable {
+    /// Do nothing; the response shows that the earlier commands have taken effect.
+    case flush
+    case listReplicas
+    case listLeaderships
+    /// Make replicas the only voters of their groups.
+    case restore([GroupRestoration])
+    /// Begin to transfer the leadership of a group that is led here.
+    case transfer(GroupID, to: UInt32)
+    /// Begin to transfer all leaderships; each group ends with a ``ReplicaReport/transferEnded(_:)``.
+    case handOver
+}
+
+/// The response to a ``HostRequest``; those of several hosts add up.
+package struct HostResponse: Sendable {
+    package var replicas: [RemainingReplica] = []
+    package var leaderships: [ServerReport.Leadership] = []
+    /// The groups whose transfer has begun.
+    package var transfers: [GroupID] = []
+
+    package init() {}
+
+    package mutating func add(_ other: HostResponse) {
+        replicas += other.replicas
+        leaderships += other.leaderships
+        transfers += other.transfers
+    }
+}
+
+/// The state to which the leader of a group brings it.
+package struct GroupGoal: Sendable, Equatable {
+    /// The members that the group should have; `nil` if it has them.
+    package var members: Configuration?
+    /// The assignment that is settled with these members; 0 for the metadata log, which has none.
+    package var assignment: UInt32
+    /// The server that should lead; `nil` for any.
+    package var leader: UInt32?
+
+    package init(members: Configuration? = nil, assignment: UInt32 = 0, leader: UInt32? = nil) {
+        self.members = members
+        self.assignment = assignment
+        self.leader = leader
+    }
+}
+
+/// The conditions under which leaders give their groups to other servers.
+package struct LeaderPolicy: Sendable, Equatable {
+    /// The servers that may lead: connected, open for that, and with room for records.
+    package var eligible: Set<UInt32>
+    /// Whether replicas are moving anywhere in the cluster; preferred leaders wait until then.
+    package var isMoving: Bool
+
+    package init(eligible: Set<UInt32>, isMoving: Bool) {
+        self.eligible = eligible
+        self.isMoving = isMoving
+    }
+}

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import CommitLog
+package import Faults
+internal import RaftCore
+internal import Records
+package import Replication
+
+
+/// The open replicas of one log shard: a ``Replication/ReplicaNode`` that obeys a control plane.
+///
+/// The owner appends and completes I/O at the ``node``. It adds and removes replicas, passes messages
+/// and ends turns here, so that the host can report on them and keep lost servers out.
+package final class ReplicaHost {
+    /// The replicas, and the loop that runs them.
+    package let node: ReplicaNode
+    private let steward: GroupSteward
+    /// The name of each replica in messages.
+    private var names: [GroupID: String] = [:]
+    private var lost: Set<UInt32> = []
+    /// The groups of a ``HostRequest/handOver`` whose transfer has not ended.
+    private var departing: Set<GroupID> = []
+    /// The term in which the replica of the metadata log was last reported to lead.
+    private var controllingTerm: Term?
+    private var reports: [ReplicaReport] = []
+
+    /// A host without replicas.
+    ///
+    /// - Parameter leaderPause: Milliseconds for which a group keeps its leader before the preferred
+    ///   one takes over.
+    package init(_ node: ReplicaNode, leaderPause: Int64) {
+        self.node = node
+        steward = GroupSteward(node, leaderPause: leaderPause)
+    }
+
+    // MARK: Replicas
+
+    /// Runs a replica that was opened by a spec.
+    package func add(_ replica: Replica, _ spec: ReplicaSpec, for owner: AnyObject? = nil) {
+        node.add(replica, for: owner)
+        names[replica.group] = spec.name
+        steward.add(replica, syncingAlone: spec.syncingAlone)
+        noteMembers(of: replica)
+    }
+
+    /// Removes a replica; if `forgetting`, also its term and vote.
+    package func remove(_ group: GroupID, forgetting: Bool) {
+        node.remove(group, forgetting: forgetting)
+        names[group] = nil
+        steward.remove(group)
+        endDeparture(of: group)
+        if group == .metadata { noteControl(of: nil) }
+    }
+
+    /// Applies a topic's settings to a replica, if it is open.
+    package func configure(_ group: GroupID, _ settings: TopicSettings) throws(LogError) {
+        guard let replica = node.replica(of: group) else { return }
+        steward.setSyncingAlone(SyncPolicy(settings.durability), of: group)
+        try node.configure(replica, settings.logSettings, steward.syncing(of: replica))
+    }
+
+    // MARK: Commands
+
+    package func perform(_ command: HostCommand) {
+        switch command {
+        case .setGoal(let goal, let group): steward.setGoal(goal, of: group)
+        case .setLeaderPolicy(let policy): steward.policy = policy
+        case .refuse(let servers): lost = servers
+        case .peerFound(let server): node.peerIsFound(UInt64(server))
+        case .peerLost(let server): node.peerIsGone(UInt64(server))
+        case .peerClock(let wall, let server):
+            node.clocks.note(wall, of: UInt64(server), at: node.now)
+            reports.append(.clocks(node.clocks))
+        case .applyRetention(let expired): node.applyRetention(to: expired)
+        case .setCopyRate(let rate): node.setCopyRate(rate)
+        }
+    }
+
+    package func respond(to request: HostRequest) throws(Fault) -> HostResponse {
+        var response = HostResponse()
+        switch request {
+        case .flush: break
+        case .listReplicas: response.replicas = node.sortedReplicas.map(RemainingReplica.init)
+        case .listLeaderships:
+            response.leaderships = node.sortedReplicas.filter(\.isReady)
+                .map(ServerReport.Leadership.init)
+        case .restore(let orders):
+            // Go on after a failure, and report the first one.
+            if let failure = orders.compactMap(restore).first { throw failure }
+        case .transfer(let group, let server): try steward.transfer(group, to: server)
+        case .handOver:
+            response.transfers = steward.handOver()
+            departing.formUnion(response.transfers)
+        }
+        return response
+    }
+
+    private func restore(_ order: GroupRestoration) -> Fault? {
+        guard let replica = node.replica(of: order.group), let name = names[order.group] else {
+            return Fault(.partitionNotFound, "a replica to restore is not here")
+        }
+        let survivor = replica.raft.survivor
+        guard (survivor.lastTerm, survivor.lastIndex) == (order.lastTerm, order.lastIndex) else {
+            return Fault(.overloaded, "\(name) has changed; repeat the command")
+        }
+        node.perform(.restore(learners: order.learners, term: order.term), of: order.group)
+        guard replica.raft.configuration.voters == [replica.id] else {
+            return Fault(.storageFailed, "\(name) cannot be restored: its disk takes no entries")
+        }
+        return nil
+    }
+
+    // MARK: Turns
+
+    /// Processes a message from another server, unless that was given up.
+    ///
+    /// So a lost server that comes back cannot help to elect a leader beside those of restored groups.
+    package func receive(_ message: NodeMessage) {
+        if !isLost(message.from) { node.receive(message) }
+    }
+
+    private func isLost(_ node: UInt64) -> Bool {
+        UInt32(exactly: node).map { !lost.isEmpty && lost.contains($0) } ?? true
+    }
+
+    /// Takes the next step towards each group's goal; the owner calls this once a second.
+    ///
+    /// - Returns: The replicas to which something has happened lately.
+    package func tend() -> [Replica] { steward.tend(into: &reports) }
+
+    /// Ends the node's turn, and returns its outputs.
+    ///
+    /// The owner takes the reports before it performs these, and ignores
+    /// ``Replication/ReplicaNode/Output/expired(_:)``.
+    package func endTurn() -> [ReplicaNode.Output] {
+        var outputs = node.endTurn()
+        for output in outputs { note(output) }
+        guard !lost.isEmpty else { return outputs }
+        outputs.removeAll { if case .send(let message) = $0 { isLost(message.to) } else { false } }
+        return outputs
+    }
+
+    /// Removes and returns the reports since the last call.
+    package func takeReports() -> [ReplicaReport] {
+        guard !reports.isEmpty else { return [] }
+        defer { reports = [] }
+        return reports
+    }
+
+    private func note(_ output: ReplicaNode.Output) {
+        switch output {
+        case .expired(let records): reports.append(.expired(records))
+        case .changed(let replica): if replica.group == .metadata { noteControl(of: replica) }
+        case .event(let replica, let event):
+            // The replica may have been removed in this turn.
+            if node.replica(of: replica.group) === replica { note(event, of: replica) }
+        case .send, .sync, .read, .remove, .answered, .journalFailed: break
+        }
+    }
+
+    private func note(_ event: ReplicaEvent, of replica: Replica) {
+        let group = replica.group
+        switch event {
+        case .roleChanged(let report):
+            reports.append(.leader(group, server: report.leader?.server, term: report.term))
+            if report.role == .leader {
+                steward.noteElection(of: group)
+                let voters = replica.raft.configuration.voters.map(\.server)
+                reports.append(.elected(group, term: report.term, voters: voters))
+            }
+            if report.role == .follower, report.leader != nil { endDeparture(of: group) }
+        case .membersChanged: noteMembers(of: replica)
+        // A replica that has lost the leadership waits for the next leader.
+        case .transferEnded: if replica.raft.role == .leader { endDeparture(of: group) }
+        default: break
+        }
+    }
+
+    private func noteMembers(of replica: Replica) {
+        guard replica.group == .metadata else { return }
+        reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
+    }
+
+    private func noteControl(of replica: Replica?) {
+        let leader = replica.flatMap { replica in
+            replica.isReady && replica.log.failure == nil && node.journal.failure == nil
+                ? (term: replica.raft.term, end: replica.log.highWatermark) : nil
+        }
+        guard leader?.term != controllingTerm else { return }
+        controllingTerm = leader?.term
+        reports.append(.controlling(leader))
+    }
+
+    private func endDeparture(of group: GroupID) {
+        if departing.remove(group) != nil { reports.append(.transferEnded(group)) }
+    }
+}
+
+extension RemainingReplica {
+    fileprivate init(_ replica: Replica) {
+        var survivor = replica.raft.survivor
+        if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }
+        self.init(group: replica.group, survivor: survivor, end: replica.log.nextOffset)
+    }
+}
+
+extension ServerReport.Leadership {
+    fileprivate init(_ replica: Replica) {
+        let commit = replica.raft.commit
+        self.init(
+            topic: replica.group.topic, partition: replica.group.partition,
+            term: replica.raft.term.rawValue,
+            followers: replica.raft.followers.map { follower in
+                ServerReport.Follower(
+                    server: follower.id.server, isVoter: follower.isVoter,
+                    isInSync: follower.isInSync,
+                    missingCount: commit.rawValue - min(commit, follower.match).rawValue)
+            })
+    }
+}
+
+extension ReplicaNode.Settings {
+    /// The settings of a server's node, with default timers and limits.
+    ///
+    /// - Parameter hasPeers: Whether settings can change at other servers, so that retention has to be
+    ///   confirmed.
+    package init(_ identity: NodeIdentity, hasPeers: Bool) {
+        self.init(
+            node: UInt64(identity.server), cluster: identity.cluster,
+            incarnation: identity.incarnation)
+        confirmsRetention = hasPeers
+    }
+}

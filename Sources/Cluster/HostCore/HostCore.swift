@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// A server's data directory and the replicas in it, without threads.
+//
+//     control plane ──ReplicaCommand──▶ owner ──HostCommand──▶ ReplicaHost ──▶ ReplicaNode
+//           ▲                                                      │
+//           └───────────────────── ReplicaReport ◀─────────────────┘
+//
+// `DataDirectory` names and writes the files beside the logs. A `ReplicaSpec` opens a replica. A
+// `ReplicaHost` runs the open ones and brings each group that it leads to its `GroupGoal`. Its owner
+// is a log shard of a server, or a simulated server.

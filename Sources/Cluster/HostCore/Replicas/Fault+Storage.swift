@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+package import Disk
+package import Faults
+package import Records
+
+extension Fault {
+    /// The fault for an invalid batch.
+    package init(_ error: BatchError) {
+        switch error {
+        case .tooLarge:
+            self.init(.batchTooLarge, error.description)
+        case .checksumMismatch:
+            self.init(.corruptBatch, error.description)
+        case .unsupportedCodec, .missingLibrary:
+            self.init(.unsupportedCompression, error.description)
+        case .decompression(.overLimit):
+            self.init(.batchTooLarge, error.description)
+        case .outOfMemory:
+            self.init(.overloaded, error.description)
+        default:
+            self.init(.invalidBatch, error.description)
+        }
+    }
+
+    /// The fault for a batch that does not follow its producer's last one.
+    package init(_ error: ProducerError, of name: String) {
+        switch error {
+        case .outOfOrder: self.init(.outOfOrderSequence, "\(name): \(error)")
+        case .staleEpoch: self.init(.invalidProducerEpoch, "\(name): \(error)")
+        }
+    }
+
+    /// The fault for a failed log operation.
+    package init(_ error: LogError, of name: String) {
+        switch error {
+        case .offsetOutOfRange(let offset, let valid):
+            self.init(
+                .offsetOutOfRange,
+                "\(name) holds offsets \(valid.lowerBound) to \(valid.upperBound), "
+                    + "not \(offset.rawValue)",
+                validOffsets: valid)
+        case .damaged(let damage):
+            self.init(
+                .dataLoss, "\(name): \(damage)",
+                hint: damage.offsets.isEmpty
+                    ? nil : "offset \(damage.offsets.upperBound) and those behind can be read",
+                validOffsets: damage.offsets)
+        case .readOnly(let damages):
+            let first = damages.first.map { ": \($0)" } ?? ""
+            self.init(.partitionReadOnly, "\(name) takes no records\(first)")
+        case .diskFull(let file):
+            self.init(.diskFull, "\(name): \(file)")
+        case .failed(let file):
+            self.init(
+                .storageFailed, "\(name): \(file)",
+                hint: file.isPassing
+                    ? "Try again in a moment: the server opens the log anew once it can." : nil)
+        case .file(let file):
+            self.init(Self.code(of: file), "\(name): \(file)")
+        case .unsupportedFormat(let path, let version):
+            self.init(
+                .unsupportedFormat, "\(path) has format version \(version), which is too new")
+        case .unusable(let path, let reason):
+            self.init(.dataDirectoryUnusable, "\(path) \(reason)")
+        case .closed:
+            self.init(.shuttingDown, "\(name) is closed")
+        }
+    }
+
+    /// The fault for a failed file operation in the data directory.
+    package init(_ error: FileError) {
+        self.init(Self.code(of: error), error.description)
+    }
+
+    private static func code(of error: FileError) -> ErrorCode {
+        switch error.reason {
+        case .noSpace: .diskFull
+        case .permission, .readOnly, .notFound, .exists, .replaced: .dataDirectoryUnusable
+        case .descriptors, .memory: .overloaded
+        case .inputOutput, .other: .storageFailed
+        }
+    }
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import ClusterCore
+
+
+/// The internal topic in which a cluster stores its consumer groups.
+package enum GroupsTopic {
+    package static let name = TopicName.internalPrefix + "groups"
+    /// The topic's id, the same in every cluster.
+    package static let id = TopicID(high: 0x636f_7264_6772_7073, low: 1)
+    /// The number of partitions, which never changes: it decides where each group is.
+    package static let partitionCount = 8
+    /// Limit of a batch of facts, in bytes; the facts of one request form one batch.
+    package static let batchSizeMax = 64 << 20
+    /// Small, so that records replaced by a snapshot are deleted soon.
+    package static let segmentSize = 1 << 20
+
+    /// The settings of the topic, whatever the defaults of other topics are.
+    ///
+    /// Facts are synced before they are acknowledged, and removed only after a snapshot of them.
+    package static let settings = [
+        ("compression.type", "producer"), ("durability", "fsync"),
+        ("max.message.bytes", "\(batchSizeMax)"), ("message.timestamp.type", "CreateTime"),
+        ("retention.bytes", "-1"), ("retention.ms", "-1"), ("segment.bytes", "\(segmentSize)"),
+    ].map { TopicOverride(name: $0.0, value: $0.1) }
+
+    /// The partition that has a group.
+    package static func partition(of group: String) -> Int {
+        Int(CRC32C.checksum(Array(group.utf8)) % UInt32(partitionCount))
+    }
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+package import Faults
+package import Records
+
+
+extension LogSnapshot {
+    /// Passes all committed records from an offset on to `body`, in order.
+    ///
+    /// Blocks. Begins at the log start if that is beyond the offset.
+    ///
+    /// - Parameters:
+    ///   - name: The log's name in messages.
+    ///   - damagedIndex: Gets the base offset of each segment whose index has to be rebuilt.
+    /// - Returns: The offset after the last record.
+    @discardableResult
+    package func replay(
+        from start: Offset, of name: String, damagedIndex: (Offset) -> Void,
+        _ body: (Record) throws(Fault) -> Void
+    ) throws(Fault) -> Offset {
+        var offset = max(start, logStartOffset)
+        while offset < highWatermark {
+            let result: ReadResult
+            do throws(LogError) {
+                result = try read(from: offset, bytesMax: 1 << 20, verifying: true)
+            } catch {
+                throw Fault(error, of: name)
+            }
+            if let segment = result.damagedIndex { damagedIndex(segment) }
+            guard !result.batches.isEmpty else { break }
+            var records: [Record] = []
+            do throws(BatchError) {
+                try unsafe result.batches.forEachBatch { bytes throws(BatchError) in
+                    records += try unsafe RecordBatch.decode(bytes)
+                }
+            } catch {
+                throw Fault(.dataLoss, "\(name) holds a damaged record: \(error)")
+            }
+            // The first batch may begin before the offset.
+            for record in records where record.offset >= offset { try body(record) }
+            offset = result.batches.nextOffset
+        }
+        return offset
+    }
+}

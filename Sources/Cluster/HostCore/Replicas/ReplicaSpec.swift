@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import CommitLog
+internal import Disk
+package import Faults
+package import RaftCore
+package import Records
+package import Replication
+
+
+/// A replica's id, and the members with which its group begins.
+package struct ReplicaPlace: Sendable, Equatable {
+    package var id: ReplicaID
+    /// The one that should lead, then the others.
+    ///
+    /// Empty for a replica that joins its group later and learns the members from the log.
+    package var voters: [ReplicaID]
+    package var learners: [ReplicaID]
+
+    package init(id: ReplicaID, voters: [ReplicaID], learners: [ReplicaID] = []) {
+        self.id = id
+        self.voters = voters
+        self.learners = learners
+    }
+
+    /// The place of a group's only replica.
+    package init(only id: ReplicaID) { self.init(id: id, voters: [id]) }
+}
+
+/// Everything that is needed to open a replica.
+package struct ReplicaSpec: Sendable, Equatable {
+    /// The content of a log, which decides its folder and settings.
+    package enum Content: Sendable, Equatable {
+        /// A partition of a topic.
+        case partition(ReplicaFolder, TopicSettings)
+        /// A log that the server keeps for its own use, in a folder of the data directory.
+        ///
+        /// - Parameter logGroup: The hash that identifies the log in its frames.
+        case own(folder: String, logGroup: UInt64, LogSettings)
+    }
+
+    package var group: GroupID
+    /// The name of the topic or of the internal log.
+    package var topic: String
+    package var content: Content
+    package var place: ReplicaPlace
+    /// The term before the group's first election.
+    package var initialTerm = Term.zero
+    /// Whether the server is a member of a cluster.
+    package var hasPeers: Bool
+
+    package init(
+        group: GroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
+    ) {
+        self.group = group
+        self.topic = topic
+        self.content = content
+        self.place = place
+        self.hasPeers = hasPeers
+    }
+
+    /// The replica of the metadata log.
+    ///
+    /// - Parameter segmentSize: Events before a snapshot go with their segments.
+    package static func metadata(
+        of identity: NodeIdentity, segmentSize: Int, hasPeers: Bool
+    ) -> ReplicaSpec {
+        var settings = LogSettings()
+        settings.segmentSizeMax = segmentSize
+        // Write a checkpoint with each event: nothing else could reveal a lost tail at once.
+        settings.checkpointInterval = 0
+        let isFounder = identity.server == ClusterState.founder
+        return ReplicaSpec(
+            group: .metadata, topic: "__cordwood_metadata",
+            // "cordmeta" in ASCII.
+            content: .own(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
+            place: ReplicaPlace(id: identity.replica, voters: isFounder ? [identity.replica] : []),
+            hasPeers: hasPeers)
+    }
+
+    /// `topic-number`, for messages.
+    package var name: String { "\(topic)-\(group.partition)" }
+
+    /// The folder of a topic's partition; `nil` for an internal log.
+    package var folder: ReplicaFolder? {
+        if case .partition(let folder, _) = content { folder } else { nil }
+    }
+
+    /// The settings of a topic's partition; `nil` for an internal log, whose settings never change.
+    package var topicSettings: TopicSettings? {
+        if case .partition(_, let settings) = content { settings } else { nil }
+    }
+
+    /// Replaces the settings of a topic's partition, for the next opening.
+    package mutating func configure(_ settings: TopicSettings) {
+        if let folder { content = .partition(folder, settings) }
+    }
+
+    /// When the log is synced while no other server has a replica.
+    package var syncingAlone: SyncPolicy { topicSettings.map { SyncPolicy($0.durability) } ?? .always }
+
+    /// Opens the replica, and creates the folder of a new partition.
+    ///
+    /// Blocks while the log is recovered.
+    ///
+    /// - Parameter record: The group's latest record in the journal of votes, of whichever replica.
+    /// - Throws: Also ``Faults/ErrorCode/partitionReadOnly`` for a damaged internal log.
+    package func open(
+        in directory: DataDirectory, record: HardStateRecord?, now: Timestamp, seed: UInt64
+    ) throws(Fault) -> Replica {
+        // The record of an earlier replica here says nothing about a later one.
+        let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
+        let (path, logGroup, log): (String, UInt64, LogSettings)
+        switch content {
+        case .partition(let folder, let settings):
+            // A replica that has voted had a folder: its loss is the loss of records.
+            if record == nil || own == nil && folder.assignment > 1 {
+                try make(folder, in: directory)
+            }
+            path = directory.path(of: folder)
+            (logGroup, log) = (folder.topic.groupHash(partition: folder.partition), settings.logSettings)
+        case .own(let folder, let hash, let settings):
+            (path, logGroup, log) = (directory.path + "/" + folder, hash, settings)
+        }
+        do throws(LogError) {
+            let replica = try Replica(
+                settings(of: log), directory: path, logGroup: logGroup, on: directory.fileSystem,
+                record: own, now: now, seed: seed)
+            guard folder != nil || !replica.isDamaged else {
+                throw .readOnly(replica.log.recovery.damages)
+            }
+            return replica
+        } catch {
+            throw Fault(error, of: name)
+        }
+    }
+
+    private func make(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
+        do throws(FileError) {
+            guard try directory.fileSystem.status(of: directory.path(of: folder)) == nil else {
+                return
+            }
+            try directory.make([folder])
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    private func settings(of log: LogSettings) -> ReplicaSettings {
+        var settings = ReplicaSettings(
+            id: place.id, group: group,
+            bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
+        // An acknowledgement of several replicas promises that each has synced the record. The log
+        // may know of others by now, which the host checks.
+        settings.syncing = place == ReplicaPlace(only: place.id) ? syncingAlone : .always
+        settings.leadsFirst = place.voters.first == place.id
+        settings.initialTerm = initialTerm
+        settings.raft.rotation = group.low &+ UInt64(group.partition)
+        // Each server carries out the changes of the cluster as soon as it knows of them.
+        settings.raft.announcesCommits = group == .metadata
+        // Without other replicas none depends on this one's clock, so it need not run.
+        settings.raft.quietTicks = hasPeers ? 20 : 1
+        return settings
+    }
+}

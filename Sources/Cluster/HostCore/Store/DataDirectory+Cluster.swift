@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import Disk
+package import Faults
+
+
+// The files that record a store's place in its cluster.
+extension DataDirectory {
+    private static let (promiseHead, lostHead) = ("cordwood-promise-1", "cordwood-lost-1")
+
+    private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
+
+    private func write(_ lines: [String], to name: String) throws(Fault) {
+        do throws(FileError) {
+            try file(name).write(lines)
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    /// Reads `cluster.id`.
+    package func readMembership() throws(Fault) -> StoreMembership? {
+        try file("cluster.id").read { StoreMembership($0) }
+    }
+
+    /// Replaces `cluster.id`.
+    package func write(_ membership: StoreMembership) throws(Fault) {
+        try write(membership.lines, to: "cluster.id")
+    }
+
+    /// Reads `cluster.promise`: the head, and the store whose cluster this one joins.
+    package func readPromise() throws(Fault) -> StoreID? {
+        try file("cluster.promise").read { lines in
+            lines.count == 2 && lines[0] == Self.promiseHead ? StoreID(text: String(lines[1])) : nil
+        }
+    }
+
+    /// Creates `cluster.promise`.
+    package func write(promise founder: StoreID) throws(Fault) {
+        try write([Self.promiseHead, founder.text], to: "cluster.promise")
+    }
+
+    /// Reads `cluster.lost`: the head, and a line for each server that was given up for good.
+    package func readLostServers() throws(Fault) -> Set<UInt32> {
+        try file("cluster.lost").read { lines -> Set<UInt32>? in
+            let numbers = lines.dropFirst().compactMap { UInt32($0) }
+            let isValid = lines.first == Self.lostHead[...] && numbers.count == lines.count - 1
+            return isValid ? Set(numbers) : nil
+        } ?? []
+    }
+
+    /// Replaces `cluster.lost`.
+    package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
+        try write([Self.lostHead] + servers.sorted().map(String.init), to: "cluster.lost")
+    }
+
+    /// The feature level in `store.id`; 3 for all levels up to that one.
+    package func readFeatureLevel() throws(Fault) -> UInt16 {
+        try file(StoreMark.fileName).read(as: StoreMark.init)?.featureLevel
+            ?? StoreMark.unmarkedLevel
+    }
+
+    /// Records in `store.id` that the directory may hold the formats of a feature level.
+    package func write(featureLevel: UInt16) throws(Fault) {
+        try write(StoreMark(id: storeID, featureLevel: featureLevel).lines, to: StoreMark.fileName)
+    }
+}

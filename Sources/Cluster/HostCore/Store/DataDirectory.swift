@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Disk
+package import Faults
+package import Replication
+
+
+/// A node's data directory.
+///
+/// ```
+/// lock                       held by the server that uses the folder
+/// store.id                   the folder's identity, generated once, and its feature level
+/// cluster.*                  the server's place in its cluster
+/// reserve                    space that is freed when the disk is full
+/// meta/                      the metadata log, with all changes of topics
+/// hardstate                  the terms and votes of all partitions
+/// arrivals                   the times at which records arrived
+/// groups/                    the log of consumer groups, created with its first record
+/// partitions/ID-NUMBER/      one log each, by topic id: names never become paths; replicas that came
+///                            later than their partition have their assignment behind the number
+/// ```
+package struct DataDirectory: Sendable {
+    package let path: String
+    package let fileSystem: any FileSystem
+    package let storeID: StoreID
+
+    package var metadata: String { path + "/meta" }
+
+    package func path(of folder: ReplicaFolder) -> String { path + "/partitions/\(folder.name)" }
+
+    /// The path of the file that reserves space in a data directory.
+    package static func reservePath(in directory: String) -> String { directory + "/reserve" }
+
+    /// Locks a data directory, creating it if needed; keeps other servers out while the lock lives.
+    package static func lock(
+        _ path: String, on fileSystem: any FileSystem
+    ) throws(Fault) -> any FileLock {
+        do throws(FileError) {
+            let isNew = try fileSystem.status(of: path) == nil
+            try fileSystem.createDirectory(path)
+            // Without this sync a power cut may remove the folder, with all that was synced in it.
+            if isNew { try fileSystem.syncDirectory(parent(of: path)) }
+            if let lock = try fileSystem.lock(path + "/lock") { return lock }
+        } catch {
+            throw unusable(error)
+        }
+        throw Fault(.dataDirectoryLocked, "another server uses \(path)")
+    }
+
+    private static func parent(of path: String) -> String {
+        let name = path.last == "/" ? path.dropLast() : path[...]
+        guard let slash = name.lastIndex(of: "/") else { return "." }
+        return slash == name.startIndex ? "/" : String(name[..<slash])
+    }
+
+    static func unusable(_ error: FileError) -> Fault {
+        Fault(error.reason == .noSpace ? .diskFull : .dataDirectoryUnusable, error.description)
+    }
+
+    /// Opens a locked data directory and creates missing subfolders.
+    ///
+    /// - Parameter newID: A random id, which the directory gets if it has none.
+    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` if a newer release has raised its level.
+    package init(_ path: String, on fileSystem: any FileSystem, newID: StoreID) throws(Fault) {
+        self.path = path
+        self.fileSystem = fileSystem
+        let file = LineFile(StoreMark.fileName, in: path, on: fileSystem)
+        let found = try file.read(as: StoreMark.init)
+        if let found, found.featureLevel > ClusterState.knownLevel {
+            throw Fault(
+                .unsupportedFormat,
+                "\(path) is at feature level \(found.featureLevel), and this release knows "
+                    + "\(ClusterState.knownLevel)",
+                hint: "Start the newer release. A feature level cannot be lowered.")
+        }
+        storeID = found?.id ?? newID
+        do throws(FileError) {
+            try fileSystem.createDirectory(path + "/meta")
+            try fileSystem.createDirectory(path + "/partitions")
+            if found == nil { try file.write(StoreMark(id: newID).lines) }
+            try fileSystem.syncDirectory(path)
+        } catch {
+            throw Self.unusable(error)
+        }
+    }
+
+    /// Opens the journal of terms and votes.
+    ///
+    /// The damaged journal of a server without a cluster is set aside. That is safe: no other server
+    /// relies on a vote, and the logs hold the latest terms. A member of a cluster does not start
+    /// without its votes, since it might vote twice.
+    ///
+    /// - Parameter setAside: Gets the damage, and the new path of the damaged journal.
+    package func openJournal(
+        isAlone: Bool, setAside: (HardStateError, String) -> Void
+    ) throws(Fault) -> HardStateJournal {
+        do throws(HardStateError) {
+            return try HardStateJournal(directory: path, on: fileSystem)
+        } catch {
+            switch error {
+            case .file(let error): throw Self.unusable(error)
+            case .unsupportedFormat: throw Fault(.unsupportedFormat, "\(error)")
+            case .promiseLost where !isAlone:
+                throw Fault(
+                    .dataDirectoryUnusable,
+                    "the journal of votes is damaged, and other servers may rely on a vote: \(error)",
+                    hint:
+                        "Start this server with an empty data directory; it joins the cluster anew."
+                )
+            case .promiseLost:
+                let name = path + "/" + HardStateJournal.name
+                setAside(error, name + ".damaged")
+                do throws(FileError) {
+                    try fileSystem.rename(name, to: name + ".damaged")
+                    try fileSystem.syncDirectory(path)
+                } catch {
+                    throw Self.unusable(error)
+                }
+            }
+        }
+        do throws(HardStateError) {
+            return try HardStateJournal(directory: path, on: fileSystem)
+        } catch {
+            throw Fault(.dataDirectoryUnusable, "\(error)")
+        }
+    }
+
+    /// Lists the folders of replicas, and the names of stray files.
+    package func partitions() throws(Fault) -> (known: [ReplicaFolder], strays: [String]) {
+        let names: [String]
+        do throws(FileError) {
+            names = try fileSystem.list(path + "/partitions")
+        } catch {
+            throw Fault(error)
+        }
+        var known: [ReplicaFolder] = []
+        var strays: [String] = []
+        for name in names {
+            if let folder = ReplicaFolder(name: name) {
+                known.append(folder)
+            } else {
+                strays.append(name)
+            }
+        }
+        return (known, strays)
+    }
+
+    /// Makes the folders of replicas, durably.
+    package func make(_ folders: [ReplicaFolder]) throws(FileError) {
+        for folder in folders { try fileSystem.createDirectory(path(of: folder)) }
+        try syncPartitions()
+    }
+
+    /// Makes the creation and removal of folders durable.
+    package func syncPartitions() throws(FileError) {
+        try fileSystem.syncDirectory(path + "/partitions")
+    }
+
+    /// Removes all files of a replica; a missing folder is no error.
+    package func remove(_ folder: ReplicaFolder) throws(FileError) {
+        let folder = path(of: folder)
+        do throws(FileError) {
+            for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
+            try fileSystem.removeDirectory(folder)
+        } catch  where error.reason == .notFound {
+            return
+        }
+        try syncPartitions()
+    }
+}
+
+extension FileSystem {
+    /// The most replicas that a server may write at once, with files left for readers and the
+    /// server's own logs.
+    package var replicasMax: Int { max(1, writtenFilesMax - 32) }
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Disk
+internal import Faults
+
+
+/// A small text file in a data directory, which is replaced atomically.
+struct LineFile {
+    private let path: String
+    private let directory: String
+    private let fileSystem: any FileSystem
+
+    /// More than the longest of these files has, in bytes: 10,000 lost servers.
+    private static let sizeMax = 128 << 10
+
+    init(_ name: String, in directory: String, on fileSystem: any FileSystem) {
+        path = directory + "/" + name
+        self.directory = directory
+        self.fileSystem = fileSystem
+    }
+
+    /// Parses the lines; `nil` if there is no such file.
+    ///
+    /// - Parameter parse: Returns `nil` for invalid lines.
+    func read<Value>(as parse: ([Substring]) -> Value?) throws(Fault) -> Value? {
+        do throws(FileError) {
+            guard let status = try fileSystem.status(of: path) else { return nil }
+            let bytes = try fileSystem.open(path, .read)
+                .bytes(at: 0, count: min(Self.sizeMax, Int(clamping: status.size)))
+            let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+            guard let value = parse(lines) else {
+                throw FileError(.read, path, code: 0, reason: .other)
+            }
+            return value
+        } catch {
+            throw Fault(.dataDirectoryUnusable, error.description)
+        }
+    }
+
+    /// Replaces the file, durably.
+    ///
+    /// A server has to start on a full disk as well, so the file may take the room of the reserve.
+    func write(_ lines: [String]) throws(FileError) {
+        let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
+        do throws(FileError) {
+            try replace(by: bytes)
+        } catch {
+            let reserve = DataDirectory.reservePath(in: directory)
+            guard error.reason == .noSpace, try fileSystem.status(of: reserve) != nil else {
+                throw error
+            }
+            try fileSystem.remove(reserve)
+            try replace(by: bytes)
+        }
+    }
+
+    /// A rename shows the new file only once it is complete.
+    private func replace(by bytes: [UInt8]) throws(FileError) {
+        let temporary = path + ".new"
+        if try fileSystem.status(of: temporary) != nil { try fileSystem.remove(temporary) }
+        let new = try fileSystem.open(temporary, .create)
+        try new.write(bytes, at: 0)
+        try new.sync()
+        try fileSystem.rename(temporary, to: path)
+        try fileSystem.syncDirectory(directory)
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import RaftCore
+
+
+/// The numbers that identify a server and its store among replicas.
+package struct NodeIdentity: Sendable {
+    /// The server's number.
+    package var server = ClusterState.founder
+    package var store: StoreID
+    /// The id of the server's cluster, in messages between replicas.
+    package var cluster: UInt64 = 0
+    /// The number of the present start.
+    package var incarnation: UInt64 = 1
+
+    /// The identity of a store's server; a standalone one has no membership.
+    package init(store: StoreID, membership: StoreMembership? = nil) {
+        self.store = store
+        guard let membership else { return }
+        server = membership.server
+        cluster = UInt64(truncatingIfNeeded: membership.cluster.rawValue)
+        incarnation = membership.start.incarnation
+    }
+
+    /// The id of this store's first replica of a group.
+    package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
+}
+
+extension ReplicaID {
+    /// The id of a replica that an assignment has brought to a server.
+    package init(_ server: UInt32, of store: StoreID, assignment: UInt32) {
+        self.init(node: UInt64(server), life: store.life(assignment: assignment))
+    }
+
+    /// The number of the replica's server.
+    package var server: UInt32 { UInt32(truncatingIfNeeded: node) }
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+
+/// The folder of a replica, in `partitions/`.
+///
+/// A replica that comes back to a server is a new one with a folder of its own, so the files of the
+/// earlier one can be removed at any time.
+package struct ReplicaFolder: Hashable, Sendable {
+    package var topic: TopicID
+    package var partition: Int
+    /// The assignment that brought the replica to its server.
+    package var assignment: UInt32 = 1
+
+    package init(topic: TopicID, partition: Int, assignment: UInt32 = 1) {
+        self.topic = topic
+        self.partition = partition
+        self.assignment = assignment
+    }
+
+    /// The folder's name: topic id and partition number, and the assignment from 2 on.
+    package var name: String {
+        "\(topic.text)-\(partition)" + (assignment == 1 ? "" : "-\(assignment)")
+    }
+}
+
+extension ReplicaFolder {
+    /// Parses a folder's name; `nil` if it is not that of a replica.
+    package init?(name: String) {
+        let parts = name.split(separator: "-", omittingEmptySubsequences: false)
+        guard (2...3).contains(parts.count), let topic = TopicID(text: String(parts[0])),
+            let partition = Int(parts[1])
+        else { return nil }
+        self.init(topic: topic, partition: partition)
+        guard parts.count == 3 else { return }
+        guard let assignment = UInt32(parts[2]), assignment > 1 else { return nil }
+        self.assignment = assignment
+    }
+}

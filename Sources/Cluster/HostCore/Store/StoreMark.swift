@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+
+
+/// The content of `store.id`.
+///
+/// ```
+/// cordwood-store-1        cordwood-store-2
+/// 32 digits of the id     32 digits of the id
+///                         the feature level, 4 or more
+/// ```
+///
+/// Releases up to level 3 refuse the second form. They would take newer formats for damage.
+struct StoreMark {
+    var id: StoreID
+    /// The feature level whose formats the directory may hold.
+    var featureLevel = StoreMark.unmarkedLevel
+
+    static let fileName = "store.id"
+    /// The highest level that the first form stands for.
+    static let unmarkedLevel = ClusterState.accessLevel
+    private static let (firstHead, secondHead) = ("cordwood-store-1", "cordwood-store-2")
+
+    var lines: [String] {
+        featureLevel > Self.unmarkedLevel
+            ? [Self.secondHead, id.text, "\(featureLevel)"] : [Self.firstHead, id.text]
+    }
+}
+
+extension StoreMark {
+    /// Reads the lines of a file; `nil` if they are invalid.
+    init?(_ lines: [Substring]) {
+        guard lines.count >= 2, let id = StoreID(text: String(lines[1])) else { return nil }
+        self.init(id: id)
+        if lines[0] == Self.firstHead, lines.count == 2 { return }
+        guard lines[0] == Self.secondHead, lines.count == 3, let level = UInt16(lines[2]) else {
+            return nil
+        }
+        featureLevel = level
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import ClusterCore
+
+/// A store's place in the cluster that it belongs to.
+public struct StoreMembership: Sendable, Equatable {
+    /// The id of the cluster: that of the store that founded it.
+    public var cluster: StoreID
+    /// This server's number in the cluster.
+    public var server: UInt32
+    /// The present start, whose incarnation is raised before anything else.
+    public var start = StartID.admission
+    /// The starts that the cluster may have recorded last; the present one once it is asked to.
+    public var lineage = StartLineage()
+
+    package init(cluster: StoreID, server: UInt32, start: StartID = .admission) {
+        self.cluster = cluster
+        self.server = server
+        self.start = start
+    }
+}
+
+/// The lines of `cluster.id`: the head, the cluster, the server's number, incarnation and mark of the
+/// present start, then a line with both for each start of the lineage.
+extension StoreMembership {
+    private static let head = "cordwood-cluster-2"
+    /// The head of files without a lineage.
+    private static let earlierHead = "cordwood-cluster-1"
+
+    var lines: [String] {
+        [
+            Self.head, cluster.text, "\(server)", "\(start.incarnation)",
+            String(start.mark, radix: 16),
+        ] + lineage.starts.map { "\($0.incarnation) \(String($0.mark, radix: 16))" }
+    }
+
+    /// Reads the lines of a file; `nil` if they are invalid.
+    init?(_ lines: [Substring]) {
+        guard lines.count >= 5, let cluster = StoreID(text: String(lines[1])),
+            let server = UInt32(lines[2]), let start = StartID(lines[3...4])
+        else { return nil }
+        self.init(cluster: cluster, server: server, start: start)
+        switch lines[0] {
+        case Self.head[...]:
+            let starts = lines[5...].map { StartID($0.split(separator: " ")[...]) }
+            guard let lineage = StartLineage(starts.compactMap(\.self)),
+                lineage.starts.count == starts.count
+            else { return nil }
+            self.lineage = lineage
+        case Self.earlierHead[...] where lines.count == 5:
+            // Earlier starts are older than any that this server asks the cluster to record.
+            lineage = StartLineage(since: start)
+        default: return nil
+        }
+    }
+}
+
+extension StartID {
+    fileprivate init?(_ fields: ArraySlice<Substring>) {
+        guard fields.count == 2, let incarnation = fields.first.flatMap({ UInt64($0) }),
+            let mark = fields.last.flatMap({ UInt64($0, radix: 16) })
+        else { return nil }
+        self.init(incarnation: incarnation, mark: mark)
+    }
+}
