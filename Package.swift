@@ -226,6 +226,12 @@ let package = Package(
                 "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
             ]),
         module(
+            "Server/Coordinators",
+            [
+                "PartitionRuntime", "Coordination", "HostCore", "GroupCore", "ClusterCore",
+                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", deque, logging,
+            ]),
+        module(
             "Server/BrokerRuntime",
             [
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
@@ -364,6 +370,7 @@ let package = Package(
                 "TestSupport", "Encryption", "Faults", "Sockets", nioCore, nioEmbedded, nioPosix,
                 tls, certificates, asn1, logging,
             ]),
+        tests("Base/ThreadingTests", ["Threading", "Faults", deque]),
         tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk", "Disk"]),
         tests(
             "Storage/CommitLogTests",
@@ -405,6 +412,12 @@ let package = Package(
             ]),
         tests("Cluster/AccessCoreTests", ["TestSupport", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/ClusterCoreTests", ["ClusterCore", "AccessCore", "Faults", "Bytes"]),
+        tests(
+            "Cluster/HostCoreTests",
+            [
+                "HostCore", "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk",
+                "Disk", "Records", "Faults",
+            ]),
         tests("Cluster/GroupCoreTests", ["GroupCore", "Records", "Bytes"]),
         tests(
             "Cluster/CoordinationTests",
@@ -413,6 +426,13 @@ let package = Package(
         tests("Server/MetersTests", ["Meters", metrics]),
         tests("Server/AdminTests", ["Admin", "LogAPI", "Faults", "Bytes", swiftProtobuf]),
         tests("Server/TracesTests", ["Traces", "Meters", "Bytes", tracing]),
+        tests(
+            "Server/PartitionRuntimeTests",
+            [
+                "TestSupport", "PartitionRuntime", "HostCore", "Threading", "Traces", "Meters",
+                "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "PosixDisk",
+                "Disk", "Records", "Faults", "Bytes", deque, logging,
+            ]),
         tests(
             "Server/BrokerRuntimeTests",
             [

@@ -15,6 +15,7 @@ package import Traces
 /// Any thread may call, but see ``perform(_:)``.
 package final class ReplicaManager: Sendable {
     package let disk: DiskContext
+    package let identity: NodeIdentity
     /// One for now: a second one needs a journal of its own, and its part of each peer's message.
     private let shards: [LogShard]
     private let partitions = PartitionTable()
@@ -33,6 +34,7 @@ package final class ReplicaManager: Sendable {
         settings: StorageSettings, clock: BrokerClock, meters: ServerMeters, traces: SpanRecorder,
         logger: Logger, hooks: ReplicaHooks
     ) throws(Fault) {
+        self.identity = identity
         let observe: @Sendable (StorageEvent) -> Void = { $0.log(to: logger) }
         let journal = try directory.openJournal(isAlone: isAlone) { error, path in
             observe(.journalDamaged(error, movedTo: path))

@@ -3,7 +3,9 @@
 internal import ClusterCore
 public import Faults
 public import GroupCore
+public import PartitionRuntime
 internal import Records
+internal import Threading
 
 extension GroupCoordinator {
     /// The groups that this server coordinates, by id.
@@ -43,9 +45,8 @@ extension GroupCoordinator {
 
     private func overview(of group: String) async throws(Fault) -> GroupOverview? {
         guard let coordinator = coordinator(of: group) else {
-            throw storage.threads.link == nil
-                ? Broker.stopping
-                : Fault(.notLeader, "another server coordinates the group \(group)")
+            throw layout.absence == .notCoordinator
+                ? Fault(.notCoordinator, group: group) : .stopping
         }
         return try await coordinator.inspect().overview(of: group)
     }
@@ -61,7 +62,6 @@ extension GroupCoordinator {
             for partition in member.partitions { owners[partition] = member.id }
         }
         let current = commits.filter { isCurrent($0.committed, $0.partition.topic) }
-        let now = storage.threads.clock.now
         let offsets = await withTaskGroup(
             of: (Int, GroupOffsetDescription).self
         ) { group in
@@ -70,7 +70,7 @@ extension GroupCoordinator {
                 if place >= Self.looksMax, let (done, offset) = await group.next() {
                     described[done] = offset
                 }
-                group.addTask { (place, await self.describe(commit, now: now)) }
+                group.addTask { (place, await self.describe(commit)) }
             }
             for await (done, offset) in group { described[done] = offset }
             return described.compactMap { $0 }
@@ -83,15 +83,13 @@ extension GroupCoordinator {
         }
     }
 
-    private func describe(
-        _ commit: GroupOverview.Commit, now: Timestamp
-    ) async -> GroupOffsetDescription {
+    private func describe(_ commit: GroupOverview.Commit) async -> GroupOffsetDescription {
         let (topic, number) = (commit.partition.topic, Int(commit.partition.partition))
         var backlog: Backlog?
         do throws(Fault) {
-            if let broker {
-                backlog = try await broker.backlog(
-                    of: broker.partition(topic, number), from: commit.committed.offset, now: now)
+            if let topics {
+                let partition = try topics.findPartition(number, of: topic)
+                backlog = try await topics.backlog(partition, commit.committed.offset)
             }
         } catch {
             // Return the committed offset even if the partition cannot be read.
@@ -110,7 +108,7 @@ extension GroupCoordinator {
     public func isCurrent(_ committed: CommittedOffset, _ topic: String) -> Bool {
         guard committed.topicID != 0 else { return true }
         do throws(Fault) {
-            return try broker?.topic(topic).topicID.number == committed.topicID
+            return try topics?.topic(topic).topicID.number == committed.topicID
         } catch {
             return false
         }
@@ -133,14 +131,14 @@ extension GroupCoordinator {
         validateOnly: Bool = false
     ) async throws(Fault) -> [OffsetReset] {
         guard !group.isEmpty else { throw Fault(.invalidGroupID, group: group) }
-        guard let broker else { throw Broker.stopping }
-        let description = try broker.topic(topic)
+        guard let topics else { throw .stopping }
+        let description = try topics.topic(topic)
         let numbers = Set(partitions ?? Array(0..<description.partitionCount)).sorted()
         let overview = try await overview(of: group)
         if let overview, !overview.members.isEmpty { throw Fault(.nonEmptyGroup, group: group) }
         var resets: [OffsetReset] = []
         for number in numbers {
-            let partition = try broker.partition(topic, number)
+            let partition = try topics.partition(description.topicID, number)
             let before = overview?.commits.first {
                 $0.partition.topic == topic && Int($0.partition.partition) == number
                     && isCurrent($0.committed, topic)
@@ -148,7 +146,7 @@ extension GroupCoordinator {
             resets.append(
                 OffsetReset(
                     topic: topic, partition: number, before: before?.committed.offset,
-                    after: try await Self.place(target, in: partition, of: broker)))
+                    after: try await Self.place(target, in: partition, of: topics)))
         }
         guard !validateOnly, !resets.isEmpty else { return resets }
         let request = OffsetCommit(
@@ -166,12 +164,12 @@ extension GroupCoordinator {
     }
 
     private static func place(
-        _ target: OffsetQuery, in partition: Partition, of broker: Broker
+        _ target: OffsetQuery, in partition: Partition, of topics: TopicSource
     ) async throws(Fault) -> Offset {
         guard case .offset(let offset) = target else {
-            return try await broker.find(target, in: partition).offset
+            return try await topics.find(target, partition).offset
         }
-        let bounds = try await broker.find(.latest, in: partition)
+        let bounds = try await topics.find(.latest, partition)
         return min(max(offset, bounds.logStartOffset), bounds.highWatermark)
     }
 

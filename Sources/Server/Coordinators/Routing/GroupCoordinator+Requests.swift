@@ -89,9 +89,9 @@ extension GroupCoordinator {
 
     func list(_ request: ListGroups, evenWhileLoading: Bool) async -> ListGroups.Answer {
         let coordinators = coordinators
-        // Without a cluster, a server that has no coordinator is stopping.
-        if coordinators.isEmpty, storage.threads.link == nil {
-            return ListGroups.Answer(error: .coordinatorNotAvailable, groups: [])
+        // An empty list is an answer only if other servers may have the groups.
+        if coordinators.isEmpty, layout.absence != .notCoordinator {
+            return ListGroups.Answer(error: layout.absence, groups: [])
         }
         var groups: [ListGroups.Group] = []
         for coordinator in coordinators {
@@ -109,13 +109,10 @@ extension GroupCoordinator {
     func perform(
         _ request: GroupRequest, of group: String, evenWhileLoading: Bool = false
     ) async -> GroupResponse {
-        guard let coordinator = coordinator(of: group) else { return request.refused(absence) }
+        guard let coordinator = coordinator(of: group) else {
+            return request.refused(layout.absence)
+        }
         return await coordinator.perform(request, evenWhileLoading: evenWhileLoading)
-    }
-
-    /// The error for a group that has no coordinator here.
-    private var absence: GroupError {
-        storage.threads.link == nil ? .coordinatorNotAvailable : .notCoordinator
     }
 
     /// Asks the coordinator of each group, once for all its groups, and returns the rows in order.
@@ -124,9 +121,8 @@ extension GroupCoordinator {
     ) async -> [Row] {
         var places: [Int: [Int]] = [:]
         for (place, group) in groups.enumerated() {
-            places[Self.partition(of: group), default: []].append(place)
+            places[layout.part(of: group), default: []].append(place)
         }
-        if storage.threads.link == nil, !groups.isEmpty { places = [0: Array(groups.indices)] }
         var found: [(place: Int, row: Row)] = []
         for places in places.values {
             let response = await perform(request(places.map { groups[$0] }), of: groups[places[0]])

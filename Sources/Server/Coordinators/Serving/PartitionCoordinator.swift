@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Coordination
 internal import DequeModule
 internal import Faults
 internal import GroupCore
 internal import Logging
+internal import PartitionRuntime
 internal import Synchronization
+internal import Threading
 
-/// Coordinates consumer groups that share a log: runs a ``GroupCore/GroupCore`` on its own thread.
+/// Coordinates consumer groups that share a log: runs a ``Coordination/GroupNode`` on a thread.
 ///
 /// ```
-/// handlers ──requests──▶ queue ──▶ coordinator's thread: GroupCore ──facts──▶ log thread ──▶ disk
+/// handlers ──requests──▶ queue ──▶ coordinator's thread: GroupNode ──facts──▶ log thread ──▶ disk
 ///     ▲                    ▲                   │                                  │
 ///     └────── answers ─────┼───────────────────┘                                  │
 ///                          └──────────────── these are durable ◀──────────────────┘
 /// ```
 ///
-/// Any thread may call. A dedicated thread owns the core and never waits for the disk once it
-/// serves; durable facts go to a ``GroupLog``. Until that log has been read, every request fails
-/// with ``GroupCore/GroupError/coordinatorLoadInProgress``.
+/// Any thread may call. Until the log has been read, every request fails with
+/// ``GroupCore/GroupError/coordinatorLoadInProgress``.
 ///
 /// In a cluster, a coordinator lives for one term of its partition: see ``GroupCoordinator``.
 final class PartitionCoordinator: Sendable {
@@ -26,12 +28,12 @@ final class PartitionCoordinator: Sendable {
         /// Calls back with the response, or with `nil` if the request was abandoned or not
         /// accepted.
         case request(RequestID, GroupRequest, @Sendable (GroupResponse?) -> Void)
-        case abandon(RequestID)
         /// Calls back with a copy of the core, or with the fault that prevented loading.
         case inspect(@Sendable (Result<GroupCore, Fault>) -> Void)
-        case storage(GroupLog.Event)
-        case topicDeleted(UInt128)
-        case stop
+        /// The log was created, or creating it failed.
+        case created(Result<Partition, Fault>)
+        /// An input without a callback.
+        case input(GroupNode.Input)
     }
 
     private enum Phase {
@@ -49,7 +51,6 @@ final class PartitionCoordinator: Sendable {
         /// Accepted requests without a response yet.
         var requestCount = 0
         var requestsMade: UInt64 = 0
-        var broker: Broker?
     }
 
     /// Limit of waiting requests; during a rebalance all members of a group wait.
@@ -57,13 +58,20 @@ final class PartitionCoordinator: Sendable {
 
     let queue = BlockingQueue<Command>()
     let storage: GroupStorage
+    let topics: TopicSource
     let settings: GroupSettings
     let snapshotSizeMin: Int
+    let logger: Logger
     private let state = Mutex(State())
     private let thread = Mutex<DedicatedThread?>(nil)
 
-    init(_ storage: GroupStorage, settings: GroupSettings, snapshotSizeMin: Int) {
+    init(
+        _ storage: GroupStorage, topics: TopicSource, settings: GroupSettings, snapshotSizeMin: Int,
+        logger: Logger
+    ) {
         self.storage = storage
+        self.topics = topics
+        self.logger = logger
         self.settings = settings
         self.snapshotSizeMin = snapshotSizeMin
     }
@@ -73,21 +81,19 @@ final class PartitionCoordinator: Sendable {
     /// Starts the thread, which loads the log and then serves.
     ///
     /// A coordinator that was retired meanwhile does not start.
-    func start(of broker: Broker) {
+    func start() {
         let isStarted = thread.withLock { thread -> Bool in
             let isWanted = state.withLock { state -> Bool in
                 guard state.phase != .stopped else { return false }
                 precondition(state.phase == .idle, "a coordinator starts once")
                 state.phase = .loading
-                // The broker and its coordinator retain each other; `stop()` breaks the cycle.
-                state.broker = broker
                 return true
             }
             guard isWanted else { return false }
             thread = DedicatedThread {
                 var thread = GroupThread(self)
                 thread.run()
-                self.storage.threads.syncers.submit { self.join() }
+                self.storage.replicas.disk.syncers.submit { self.join() }
             }
             return true
         }
@@ -100,8 +106,8 @@ final class PartitionCoordinator: Sendable {
         for command in queue.takeAll(waiting: 0) {
             switch command {
             case .request(_, _, let answer): answer(nil)
-            case .inspect(let body): body(.failure(Broker.stopping))
-            case .abandon, .storage, .topicDeleted, .stop: break
+            case .inspect(let body): body(.failure(.stopping))
+            case .created, .input: break
             }
         }
     }
@@ -112,7 +118,7 @@ final class PartitionCoordinator: Sendable {
             defer { state.phase = .stopped }
             return state.phase != .stopped && state.phase != .idle
         }
-        if wasRunning { queue.push(.stop) }
+        if wasRunning { queue.push(.input(.stop)) }
     }
 
     /// Whether the thread has ended.
@@ -123,7 +129,7 @@ final class PartitionCoordinator: Sendable {
         retire()
         // Join on a sync thread, which may block.
         await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-            let isTaken = storage.threads.syncers.submit {
+            let isTaken = storage.replicas.disk.syncers.submit {
                 self.join()
                 continuation.resume()
             }
@@ -137,7 +143,6 @@ final class PartitionCoordinator: Sendable {
             return thread
         }
         ending?.join()
-        state.withLock { $0.broker = nil }
     }
 
     /// Records whether the log could be read.
@@ -150,11 +155,28 @@ final class PartitionCoordinator: Sendable {
     /// Whether the log was read, and the coordinator was not retired.
     var isServing: Bool { state.withLock { $0.phase == .serving } }
 
-    /// The broker, while it is open.
-    var broker: Broker? { state.withLock { $0.broker } }
-
     /// Deletes the offsets that were committed for a topic.
-    func topicDeleted(_ id: UInt128) { queue.push(.topicDeleted(id)) }
+    func topicDeleted(_ id: UInt128) { queue.push(.input(.topicDeleted(id))) }
+
+    /// Deletes the offsets of topics that this server does not know, unless these are merely new.
+    @discardableResult
+    func deleteOffsets(ofUnknown unknown: [UInt128]) -> Task<Void, Never> {
+        // Unstructured: the coordinator serves meanwhile.
+        Task {
+            while isServing {
+                do throws(Fault) {
+                    // A topic is older than the offsets of its readers.
+                    try await topics.catchUp()
+                    let known = topics.topicIDs
+                    for id in unknown where !known.contains(id) { topicDeleted(id) }
+                    return
+                } catch {
+                    // The cluster has no controller. The task is never cancelled.
+                    try? await Task.sleep(for: .seconds(1))
+                }
+            }
+        }
+    }
 
     // MARK: Requests
 
@@ -181,10 +203,10 @@ final class PartitionCoordinator: Sendable {
                     continuation.resume(returning: nil)
                 }
                 // The cancellation handler may have run before the request was queued.
-                if Task.isCancelled { queue.push(.abandon(id)) }
+                if Task.isCancelled { queue.push(.input(.abandoned(id))) }
             }
         } onCancel: {
-            queue.push(.abandon(id))
+            queue.push(.input(.abandoned(id)))
         }
         return response ?? request.refused(.coordinatorNotAvailable)
     }
@@ -210,7 +232,7 @@ final class PartitionCoordinator: Sendable {
         let result = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<Result<GroupCore, Fault>, Never>) in
             let isTaken = queue.push(.inspect { continuation.resume(returning: $0) })
-            if !isTaken { continuation.resume(returning: .failure(Broker.stopping)) }
+            if !isTaken { continuation.resume(returning: .failure(.stopping)) }
         }
         return try result.get()
     }

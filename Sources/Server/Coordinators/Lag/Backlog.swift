@@ -1,22 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Faults
-internal import Records
+package import Faults
+package import PartitionRuntime
+package import Records
 
 /// How far a committed offset is behind the end of its partition, in records and in time.
-struct Backlog: Sendable, Equatable {
-    var logStartOffset: Offset
-    var highWatermark: Offset
+package struct Backlog: Sendable, Equatable {
+    package var logStartOffset: Offset
+    package var highWatermark: Offset
     /// Readable records from the committed offset on.
-    var records: Int64
+    package var records: Int64
     /// How long ago the first such record arrived, in milliseconds; `nil` if a leader of an earlier
     /// release cannot tell.
-    var milliseconds: Int64?
+    package var milliseconds: Int64?
+
+    package init(
+        logStartOffset: Offset, highWatermark: Offset, records: Int64, milliseconds: Int64?
+    ) {
+        self.logStartOffset = logStartOffset
+        self.highWatermark = highWatermark
+        self.records = records
+        self.milliseconds = milliseconds
+    }
 
     /// Measures the backlog from the partition's bounds and the group's next record.
     ///
     /// Deleted records do not count: an offset before the log start is taken as the log start.
-    static func measure(
+    package static func measure(
         _ partition: Partition, from committed: Offset
     ) async throws(Fault) -> Backlog {
         let bounds = try partition.bounds

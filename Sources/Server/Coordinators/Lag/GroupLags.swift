@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import PartitionRuntime
+internal import Records
+internal import Replication
+internal import Synchronization
+
+/// How far a consumer group is behind in a partition that this server leads.
+public struct GroupLagFigure: Sendable, Equatable {
+    /// The group's id.
+    public var group: String
+    /// The topic's name.
+    public var topic: String
+    /// The partition's number, from 0.
+    public var partition: Int
+    /// Readable records from the group's committed offset on.
+    public var lagRecords: Int64
+    /// How long the first of them has been there, in milliseconds; 0 if there is none.
+    public var lagMilliseconds: Int64
+}
+
+/// Collects the lag of consumer groups, as the leaders of their partitions see it.
+///
+/// ```
+/// coordinators ──committed offsets──▶ leader of the partition: GroupLags ──▶ metrics, console
+/// ```
+///
+/// Leaders ask for the offsets when somebody wants figures. So they keep nothing that a deleted group,
+/// a new leader or a new coordinator could make wrong. Any thread may call.
+final class GroupLags: Sendable {
+    /// Returns the committed offsets in a log of groups; `nil` if this server does not coordinate it.
+    typealias LocalPositions = @Sendable (_ part: Int) async -> [GroupPosition]?
+
+    /// Milliseconds before another server is asked again.
+    static let requestPause: Int64 = 1000
+    /// Milliseconds for which the last answer counts if the coordinator cannot be asked.
+    static let answerAgeMax: Int64 = 60_000
+
+    private let partCount: Int
+    private let topics: TopicSource
+    private let monotonic: @Sendable () -> Int64
+    /// The last answer of each coordinator, by the number of its log.
+    private let known = Mutex<[Int: (time: Int64, positions: [GroupPosition])]>([:])
+
+    /// - Parameter partCount: The number of logs among which the groups are divided.
+    init(partCount: Int, topics: TopicSource, monotonic: @escaping @Sendable () -> Int64) {
+        self.partCount = partCount
+        self.topics = topics
+        self.monotonic = monotonic
+    }
+
+    /// The lags in the partitions that this server leads, sorted by group, topic and partition.
+    func figures(local: @escaping LocalPositions) async -> [GroupLagFigure] {
+        var figures: [GroupLagFigure] = []
+        for position in await positions(local: local) {
+            if let figure = await figure(of: position) { figures.append(figure) }
+        }
+        return figures.sorted {
+            ($0.group, $0.topic, $0.partition) < ($1.group, $1.topic, $1.partition)
+        }
+    }
+
+    private func figure(of position: GroupPosition) async -> GroupLagFigure? {
+        do throws(Fault) {
+            let partition = try topics.partition(
+                position.partition.topic, Int(position.partition.partition))
+            guard partition.isLeading else { return nil }
+            let backlog = try await Backlog.measure(partition, from: position.offset)
+            return GroupLagFigure(
+                group: position.group, topic: partition.topic, partition: partition.number,
+                lagRecords: backlog.records, lagMilliseconds: backlog.milliseconds ?? 0)
+        } catch {
+            // The topic was deleted, or the partition cannot be read.
+            return nil
+        }
+    }
+
+    /// The committed offsets in the partitions that this server leads.
+    func positions(local: @escaping LocalPositions) async -> [GroupPosition] {
+        var positions = await withTaskGroup(of: [GroupPosition].self) { group in
+            for part in 0..<partCount {
+                group.addTask { await self.positions(ofPart: part, local: local) }
+            }
+            return await group.reduce(into: []) { $0 += $1 }
+        }
+        guard positions.count > GroupCoordinator.lagsMax else { return positions }
+        positions.sort { ($0.group, $0.partition) < ($1.group, $1.partition) }
+        return Array(positions.prefix(GroupCoordinator.lagsMax))
+    }
+
+    private func positions(ofPart part: Int, local: LocalPositions) async -> [GroupPosition] {
+        let last = known.withLock { $0[part] }
+        let now = monotonic()
+        var positions = await local(part)
+        if positions == nil {
+            if let last, now - last.time < Self.requestPause { return last.positions }
+            positions = await topics.remotePositions(part)
+        }
+        guard let positions else {
+            // Another coordinator takes over soon.
+            return last.map { now - $0.time < Self.answerAgeMax ? $0.positions : [] } ?? []
+        }
+        known.withLock { $0[part] = (now, positions) }
+        return positions
+    }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Records
+package import Replication
+
+/// The committed offset of a consumer group in a partition.
+package struct GroupPosition: Sendable, Equatable {
+    package var group: String
+    /// The Raft group of the partition.
+    package var partition: GroupID
+    package var offset: Offset
+
+    package init(group: String, partition: GroupID, offset: Offset) {
+        self.group = group
+        self.partition = partition
+        self.offset = offset
+    }
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Coordination
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import PartitionRuntime
+internal import Records
+internal import Replication
+internal import Threading
+
+/// Opens a log of consumer groups, and appends to it.
+struct GroupStorage: Sendable {
+    /// Where the log is.
+    enum Place: Sendable {
+        /// A folder in the data directory, created with the first fact: for a standalone server.
+        case folder
+        /// A partition that this server leads in a term.
+        case partition(Partition, Term)
+
+        /// The partition, if another server may take over its leadership.
+        var sharedPartition: Partition? {
+            if case .partition(let partition, _) = self { partition } else { nil }
+        }
+
+        /// The term in which facts may be appended; `nil` for any.
+        fileprivate var term: Term? {
+            if case .partition(_, let term) = self { term } else { nil }
+        }
+    }
+
+    let replicas: ReplicaManager
+    let place: Place
+
+    /// The folder of a standalone server.
+    static let folder = "groups"
+    /// Identifies the folder's log in its frames: "cordgrps" in ASCII.
+    private static let logGroup: UInt64 = 0x636f_7264_6772_7073
+
+    private var directory: DataDirectory { replicas.disk.directory }
+
+    /// Whether a data directory has the folder; blocks.
+    static func hasFolder(in directory: DataDirectory) throws(Fault) -> Bool {
+        do throws(FileError) {
+            return try directory.fileSystem.status(of: directory.path + "/" + folder) != nil
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    /// Opens the log if it exists; blocks.
+    func openExisting() throws(Fault) -> Partition? {
+        if let partition = place.sharedPartition { return partition }
+        return try Self.hasFolder(in: directory) ? try openFolder() : nil
+    }
+
+    /// Creates the folder and its log on a sync thread.
+    func create(_ completion: @escaping @Sendable (Result<Partition, Fault>) -> Void) {
+        precondition(place.sharedPartition == nil, "a partition is there before its coordinator")
+        let isTaken = replicas.disk.syncers.submit {
+            completion(Result { () throws(Fault) in try createFolder() })
+        }
+        if !isTaken { completion(.failure(.stopping)) }
+    }
+
+    private func createFolder() throws(Fault) -> Partition {
+        do throws(FileError) {
+            try directory.fileSystem.createDirectory(directory.path + "/" + Self.folder)
+            try directory.fileSystem.syncDirectory(directory.path)
+        } catch {
+            throw Fault(error)
+        }
+        return try openFolder()
+    }
+
+    private func openFolder() throws(Fault) -> Partition {
+        var settings = LogSettings()
+        settings.segmentSizeMax = GroupsTopic.segmentSize
+        settings.checkpointInterval = UInt64(GroupsTopic.segmentSize)
+        let spec = ReplicaSpec(
+            group: .consumerGroups, topic: GroupsTopic.name,
+            content: .own(folder: Self.folder, logGroup: Self.logGroup, settings),
+            place: ReplicaPlace(only: replicas.identity.replica), hasPeers: false)
+        return try replicas.openInternal(spec, batchSizeMax: GroupsTopic.batchSizeMax)
+    }
+
+    /// Appends a batch to the log.
+    ///
+    /// In a later term the partition may have facts that the coordinator does not know, so its
+    /// batches are refused then.
+    func append(
+        _ batch: BatchBuffer, to log: Partition,
+        completion: @escaping @Sendable (AppendResult) -> Void
+    ) {
+        log.append(batch, inTerm: place.term) { result in
+            completion(
+                result.map {
+                    $0.baseOffset..<Offset($0.baseOffset.rawValue + Int64($0.recordCount))
+                })
+        }
+    }
+}

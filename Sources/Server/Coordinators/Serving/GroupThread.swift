@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Coordination
+internal import DequeModule
+internal import Faults
+internal import GroupCore
+internal import Logging
+internal import PartitionRuntime
+internal import Records
+internal import Threading
+
+/// The thread that owns a ``Coordination/GroupNode``: passes it inputs and performs its effects.
+///
+/// Once the log is loaded it never waits for the disk: results come back through the queue.
+struct GroupThread {
+    private let coordinator: PartitionCoordinator
+    private let clock: BrokerClock
+    private let logger: Logger
+    private var node: GroupNode
+    /// `nil` until the first fact of a standalone server has created it.
+    private var log: Partition?
+    /// The batches that wait while the log is created.
+    private var unsent: [(batch: BatchBuffer, id: BatchID)] = []
+    private var answers: [RequestID: @Sendable (GroupResponse?) -> Void] = [:]
+    private var effects: [GroupNode.Effect] = []
+
+    /// The longest wait for a command, in milliseconds.
+    private static let waitMax: Int64 = 60_000
+
+    init(_ coordinator: PartitionCoordinator) {
+        self.coordinator = coordinator
+        clock = coordinator.storage.replicas.disk.clock
+        logger = coordinator.logger
+        var random = SystemRandomNumberGenerator()
+        node = GroupNode(
+            GroupCore(settings: coordinator.settings, seed: random.next()),
+            snapshotSizeMin: coordinator.snapshotSizeMin)
+    }
+
+    /// Reads the log and serves until the coordinator is stopped.
+    mutating func run() {
+        load()
+        while !node.hasEnded {
+            for command in coordinator.queue.takeAll(waiting: waitMilliseconds()) {
+                carryOut(command)
+            }
+            if let deadline = node.nextDeadline, deadline <= clock.monotonic() { receive(.tick) }
+        }
+        coordinator.closeQueue()
+    }
+
+    private var now: GroupTime { GroupTime(clock.time, clocks: coordinator.topics.clocks()) }
+
+    private func waitMilliseconds() -> Int {
+        guard let deadline = node.nextDeadline else { return Int(Self.waitMax) }
+        return Int(max(0, min(deadline - clock.monotonic(), Self.waitMax)))
+    }
+
+    private mutating func load() {
+        do throws(Fault) {
+            let log = try coordinator.storage.openExisting()
+            self.log = log
+            let end = try log?.replay(from: .zero) { record throws(Fault) in try node.replay(record)
+            }
+            node.finishReplay(
+                logEnd: end ?? .zero, logSize: Int(clamping: log?.size ?? 0), at: now,
+                hasTopic: coordinator.topics.topicIDs.contains, into: &effects)
+            coordinator.endLoading(succeeded: true)
+            performEffects()
+        } catch {
+            node.abortReplay(because: error)
+            coordinator.endLoading(succeeded: false)
+            logger.critical(
+                "the groups cannot be read; nobody can be a member of one",
+                metadata: ["error": "\(error.message)", "err_code": "\(error.code.text)"])
+        }
+    }
+
+    // MARK: Inputs
+
+    private mutating func carryOut(_ command: PartitionCoordinator.Command) {
+        switch command {
+        case .request(let id, let request, let answer):
+            answers[id] = answer
+            receive(.request(id, request))
+        case .inspect(let body):
+            if case .failed(let fault) = node.phase { return body(.failure(fault)) }
+            body(.success(node.core))
+        case .created(let result): endCreation(result)
+        case .input(let input): receive(input)
+        }
+    }
+
+    private mutating func receive(_ input: GroupNode.Input) {
+        node.receive(input, at: now, into: &effects)
+        performEffects()
+    }
+
+    // MARK: Effects
+
+    private mutating func performEffects() {
+        for effect in effects {
+            switch effect {
+            case .answer(let id, let response): answers.removeValue(forKey: id)?(response)
+            case .append(let batch, let id): append(batch, id)
+            case .moveLogStart(let offset): moveLogStart(to: offset)
+            case .confirmDeleted(let topics): coordinator.deleteOffsets(ofUnknown: topics)
+            case .observe(let observation): observation.log(to: logger)
+            case .appendFailed(let fault):
+                logger.warning("facts of groups were not stored", metadata: ["error": "\(fault)"])
+            case .snapshotFailed(let fault):
+                logger.warning(
+                    "the state of the groups could not be written anew; old states are kept meanwhile",
+                    metadata: ["error": "\(fault)"])
+            }
+        }
+        effects.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func append(_ batch: BatchBuffer, _ id: BatchID) {
+        let queue = coordinator.queue
+        guard let log else {
+            if unsent.isEmpty { coordinator.storage.create { queue.push(.created($0)) } }
+            return unsent.append((batch, id))
+        }
+        coordinator.storage.append(batch, to: log) { queue.push(.input(.appended(id, $0))) }
+    }
+
+    private mutating func endCreation(_ result: Result<Partition, Fault>) {
+        let batches = unsent
+        unsent = []
+        switch result {
+        case .success(let created):
+            log = created
+            for (batch, id) in batches { append(batch, id) }
+        case .failure(let fault):
+            // The next append tries again.
+            for (_, id) in batches { receive(.appended(id, .failure(fault))) }
+        }
+    }
+
+    private func moveLogStart(to offset: Offset) {
+        log?.deleteRecords(before: offset) { [logger] result in
+            guard case .failure(let fault) = result else { return }
+            logger.warning(
+                "old states of groups are kept; the next snapshot tries again",
+                metadata: ["error": "\(fault)"])
+        }
+    }
+}

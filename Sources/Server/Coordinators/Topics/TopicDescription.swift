@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import ClusterCore
+
+/// A topic as users see it.
+public struct TopicDescription: Sendable, Equatable {
+    public var name: String
+    public var topicID: TopicID
+    public var partitionCount: Int
+    /// Whether the topic belongs to the server; users may only read it.
+    public var isInternal: Bool
+    /// All effective settings by name, defaults included, and the fixed settings that were stated.
+    public var settings: [SettingDescription]
+
+    package init(
+        name: String, topicID: TopicID, partitionCount: Int, isInternal: Bool,
+        settings: [SettingDescription]
+    ) {
+        self.name = name
+        self.topicID = topicID
+        self.partitionCount = partitionCount
+        self.isInternal = isInternal
+        self.settings = settings
+    }
+
+    /// The id as 32 hexadecimal digits.
+    public var id: String { topicID.text }
+}
+
+/// A setting as users see it.
+public struct SettingDescription: Sendable, Equatable {
+    public var name: String
+    public var value: String
+    /// Whether it was set for this topic, and not taken from the defaults.
+    public var isSet: Bool
+
+    package init(name: String, value: String, isSet: Bool) {
+        self.name = name
+        self.value = value
+        self.isSet = isSet
+    }
+}

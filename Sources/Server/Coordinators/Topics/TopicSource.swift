@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+package import PartitionRuntime
+package import Records
+package import Replication
+
+/// The topics of a server and its calls to other servers, as far as coordinators need them.
+///
+/// Any thread may call.
+package struct TopicSource: Sendable {
+    /// All topics that this server knows, internal ones included.
+    let topics: @Sendable () -> [TopicDescription]
+    /// The topic with a name.
+    let topic: @Sendable (String) throws(Fault) -> TopicDescription
+    /// A partition, wherever its replicas are.
+    let partition: @Sendable (TopicID, Int) throws(Fault) -> Partition
+    /// Looks a position up at the partition's leader.
+    let find: @Sendable (OffsetQuery, Partition) async throws(Fault) -> FoundOffset
+    /// Measures the records from an offset on at the partition's leader.
+    let backlog: @Sendable (Partition, Offset) async throws(Fault) -> Backlog
+    /// Returns once ``topics`` reflects every change that was acknowledged before the call.
+    ///
+    /// Offsets of topics that are missing afterwards are deleted.
+    let catchUp: @Sendable () async throws(Fault) -> Void
+    /// The clocks of the other servers.
+    let clocks: @Sendable () -> PeerClocks
+    /// The Raft groups that a server leads.
+    let groupsLedBy: @Sendable (UInt32) -> Set<GroupID>
+    /// Asks the other server that leads a partition of the groups topic for the committed offsets in
+    /// the partitions that this server leads; `nil` if there is none, or it does not answer.
+    let remotePositions: @Sendable (_ part: Int) async -> [GroupPosition]?
+
+    package init(
+        topics: @escaping @Sendable () -> [TopicDescription],
+        topic: @escaping @Sendable (String) throws(Fault) -> TopicDescription,
+        partition: @escaping @Sendable (TopicID, Int) throws(Fault) -> Partition,
+        find: @escaping @Sendable (OffsetQuery, Partition) async throws(Fault) -> FoundOffset,
+        backlog: @escaping @Sendable (Partition, Offset) async throws(Fault) -> Backlog,
+        catchUp: @escaping @Sendable () async throws(Fault) -> Void,
+        clocks: @escaping @Sendable () -> PeerClocks,
+        groupsLedBy: @escaping @Sendable (UInt32) -> Set<GroupID>,
+        remotePositions: @escaping @Sendable (_ part: Int) async -> [GroupPosition]?
+    ) {
+        self.topics = topics
+        self.topic = topic
+        self.partition = partition
+        self.find = find
+        self.backlog = backlog
+        self.catchUp = catchUp
+        self.clocks = clocks
+        self.groupsLedBy = groupsLedBy
+        self.remotePositions = remotePositions
+    }
+
+    /// A partition of the topic with a name.
+    package func findPartition(_ number: Int, of name: String) throws(Fault) -> Partition {
+        try partition(try topic(name).topicID, number)
+    }
+
+    /// The ids of all topics that this server knows.
+    var topicIDs: Set<UInt128> { Set(topics().map(\.topicID.number)) }
+}
