@@ -8,8 +8,8 @@
 //
 // `Placement.choose` finds servers for the replicas of new partitions, `ControllerMembers` the
 // voters of the metadata log's own group, and `MemberPlan` the way from a group's present members
-// to the wanted ones. `TopicSettings` has each setting's name, range and default; `TopicName`
-// checks names.
+// to the wanted ones. `RackSpread` keeps voters in different racks. `TopicSettings` has each
+// setting's name, range and default; `TopicName` checks names.
 //
 // `ServerDirectory` is the result of a sequence of `MemberEvent`s, which come from gossip and are
 // not stored.

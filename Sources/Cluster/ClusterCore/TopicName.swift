@@ -58,6 +58,9 @@ public struct TopicID: Hashable, Sendable, Comparable {
     public var high: UInt64
     public var low: UInt64
 
+    /// The id of the topic that stores consumer groups: "cordgrps" in ASCII, and 1.
+    public static let groupLog = TopicID(high: 0x636f_7264_6772_7073, low: 1)
+
     /// An id of these 128 bits.
     public init(high: UInt64, low: UInt64) {
         self.high = high

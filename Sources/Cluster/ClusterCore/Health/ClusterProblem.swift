@@ -42,6 +42,8 @@ public struct ClusterProblem: Sendable, Equatable {
         case diskLow = "disk-low"
         /// Partitions do not survive the loss of a server, although there are enough servers.
         case fewReplicas = "few-replicas"
+        /// A rack has more voters of a group than necessary, or so many that its loss stops it.
+        case rackSpread = "rack-spread"
         /// A server that would found another cluster if it lost its disk.
         case noSeeds = "no-seeds"
         /// Clients may connect to a server without TLS.

@@ -19,6 +19,12 @@ extension ClusterSurvey {
 
         /// The wanted servers whose replicas lack records or their vote, or that have none yet.
         var missing: [UInt32] { wanted.servers.filter { !complete.contains($0) } }
+
+        /// The servers that vote now, or without a leader those that should.
+        var voters: [UInt32] {
+            guard let leadership else { return wanted.voters }
+            return [leadership.server] + leadership.report.followers.filter(\.isVoter).map(\.server)
+        }
     }
 
     private struct Key: Hashable {
@@ -48,6 +54,8 @@ extension ClusterSurvey {
         judgeLeaderless(partitions.filter { $0.leadership == nil }, &health)
         judgeBehind([controller] + partitions, &health)
         judgeReplication(partitions.filter { $0.leadership != nil }, &health)
+        health.problems += RackReview(of: self).problems(
+            of: ([controller] + partitions).lazy.map { ($0.name, $0.voters) })
     }
 
     /// The controller, and its leadership of the metadata log's group; `nil` if there is none.

@@ -164,9 +164,20 @@ public struct BalancePlan {
             else { return false }
             let neighbours = item.places.filter { $0 != from }.map { servers[$0].rack }
             let space = Int(clamping: server.freeBytes) - incoming[to] - item.bytes
-            return neighbours.count { $0 == server.rack }
-                <= neighbours.count { $0 == servers[from].rack }
+            return Self.keepsSpread(from: servers[from].rack, to: server.rack, beside: neighbours)
                 && (server.totalBytes == 0 || space >= Int(clamping: server.totalBytes / 5))
+        }
+    }
+
+    /// Whether a replica may change its rack without giving the ``RackSpread`` a reason to move one.
+    private static func keepsSpread(from: String, to: String, beside racks: [String]) -> Bool {
+        func count(_ rack: String) -> Int { racks.count { $0 == rack } }
+        guard count(to) <= count(from) else { return false }
+        // The spread ignores replicas without a rack, so for it one appears or disappears.
+        switch (from.isEmpty, to.isEmpty) {
+        case (true, false): return count(to) == 0
+        case (false, true): return racks.allSatisfy { $0.isEmpty || count($0) <= count(from) + 1 }
+        default: return true
         }
     }
 
@@ -191,12 +202,13 @@ public struct BalancePlan {
 extension BalancePlan {
     /// Returns the changes that carry out moves, one for each partition.
     ///
-    /// Moves of partitions that have changed since the plan was made are left out.
+    /// Moves of partitions that have changed since the plan was made are left out, if they have
+    /// become impossible or would crowd a rack.
     public static func changes(for moves: [Move], of state: ClusterState) -> [TopicChange] {
         var wanted: [ReplicaSet?] = []
         var places: [(topic: ClusterState.Topic, partition: Int)] = []
         for move in moves {
-            guard let topic = state.topics.first(where: { $0.id == move.topic }),
+            guard let topic = state.topic(id: move.topic),
                 topic.placements.indices.contains(move.partition),
                 topic.placements[move.partition].isSettled
             else { continue }
@@ -210,12 +222,15 @@ extension BalancePlan {
             }
             if let place { wanted[place] = wanted[place]?.exchanging(move.from, for: move.to) }
         }
+        let racks = RackSpread(state.loads)
         return zip(places, wanted).compactMap { place, wanted in
-            wanted.map {
-                .place(
-                    id: place.topic.id, partition: UInt32(place.partition),
-                    assignment: place.topic.placements[place.partition].assignment, $0)
-            }
+            let placement = place.topic.placements[place.partition]
+            guard let wanted,
+                racks.crowding(wanted.voters) <= racks.crowding(placement.wanted.voters)
+            else { return nil }
+            return .place(
+                id: place.topic.id, partition: UInt32(place.partition),
+                assignment: placement.assignment, wanted)
         }
     }
 }

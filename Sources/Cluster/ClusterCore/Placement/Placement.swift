@@ -84,6 +84,11 @@ public struct Placement: Sendable, Equatable {
         return isSettled ? [wanted.voters] : [wanted.voters, earlier]
     }
 
+    /// The servers of wanted replicas that the group may not have yet.
+    var arriving: [UInt32] {
+        replicas.filter { $0.role != .leaving && $0.assignment > settled }.map(\.server)
+    }
+
     /// The servers of replicas that are no longer wanted.
     public var leaving: [UInt32] { servers(.leaving) }
 

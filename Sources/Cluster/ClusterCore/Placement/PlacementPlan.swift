@@ -8,16 +8,23 @@
 /// three and more    1 2 3 vote
 /// 3 is drained      1 2 4 vote              if there is a server 4
 /// 3 is lost         1 2 4 vote              likewise
+/// five and more     1 2 3 4 5 vote          in the group log only
 /// ```
 ///
 /// A partition keeps each replica that may stay where it is, so a new server gets replicas of old
-/// partitions only where some are missing. The number of voters falls only if too few servers are
-/// left, or if the topic's setting `replicas` says so. The groups follow, see ``MemberPlan``.
+/// partitions only where some are missing, or for the ``RackSpread``. The number of voters falls
+/// only if too few servers are left, or if the topic's setting `replicas` says so. The groups
+/// follow, see ``MemberPlan``.
 public struct PlacementPlan {
     /// The most partitions whose groups change their members at one time.
     public static let movesMax = 50
 
+    /// The voters of the group log in a cluster of as many servers: all consumer groups depend on
+    /// it, also those of topics that survive the loss of two servers.
+    private static let groupLogVoters = 5
+
     private let state: ClusterState
+    private let capacities: [UInt32: ServerCapacity]
     /// The servers that cannot be reached at present, which get no new replicas.
     private let silent: Set<UInt32>
     /// The silent servers whose replicas are to be replaced.
@@ -28,6 +35,13 @@ public struct PlacementPlan {
     private var loads: [ServerLoad]
     /// The number of partitions of the present topic that each server should lead.
     private var leads: [UInt32: Int] = [:]
+    /// The estimate for the size of a replica that is to be copied.
+    private let replicaBytesMean: UInt64
+    /// The number of partitions on the move, with the changes that are planned already.
+    private var movingCount = 0
+    private var changes: [TopicChange] = []
+    /// The partitions that ``changes`` are about.
+    private var changed: [TopicID: Set<Int>] = [:]
 
     /// Returns the next changes of placements; none once all replicas are where they belong.
     ///
@@ -46,27 +60,20 @@ public struct PlacementPlan {
         var plan = PlacementPlan(
             state, silent: silent.union(lost), lost: lost.subtracting(maintained),
             capacities: capacities)
-        var room = movesMax - state.movingCount
-        var changes: [TopicChange] = []
-        for topic in state.topics {
-            plan.leads = [:]
-            for placement in topic.placements {
-                if let leader = placement.replicas.first {
-                    plan.leads[leader.server, default: 0] += 1
-                }
-            }
-            for (number, placement) in topic.placements.enumerated() {
-                guard placement.isSettled ? room > 0 : plan.isStuck(placement),
-                    let next = plan.next(placement, topic.replicaCount)
-                else { continue }
-                if placement.isSettled { room -= 1 }
-                changes.append(
-                    .place(
-                        id: topic.id, partition: UInt32(number), assignment: placement.assignment,
-                        next))
-            }
+        plan.movingCount = state.movingCount
+        plan.planEach { plan, topic, placement in
+            guard placement.isSettled ? plan.movingCount < movesMax : plan.isStuck(placement)
+            else { return nil }
+            return plan.next(placement, of: topic)
         }
-        return changes
+        guard RackSpread(plan.loads).rackCount > 1 else { return plan.changes }
+        // Half of the moves stay free for partitions that lose a replica meanwhile.
+        let spreadingMax = movesMax - movesMax / 2
+        plan.reserveSpaceForMoves()
+        plan.planEach { plan, _, placement in
+            placement.isSettled && plan.movingCount < spreadingMax ? plan.spread(placement) : nil
+        }
+        return plan.changes
     }
 
     private init(
@@ -74,10 +81,14 @@ public struct PlacementPlan {
         capacities: [UInt32: ServerCapacity]
     ) {
         self.state = state
+        self.capacities = capacities
         self.silent = silent
         self.lost = lost
         usable = state.servers.count { $0.mode != .draining }
-        loads = state.loads(silent: silent, capacities: capacities)
+        let loads = state.loads(silent: silent, capacities: capacities)
+        let count = UInt64(max(1, loads.reduce(0) { $0 + $1.replicaCount }))
+        replicaBytesMean = loads.reduce(0) { $0 &+ $1.replicaBytes / count }
+        self.loads = loads
     }
 
     /// Whether a change that is under way waits for a server that is not to have the replica.
@@ -91,17 +102,42 @@ public struct PlacementPlan {
         loads.first { $0.number == server }
     }
 
+    /// Asks for the next replicas of each partition that has no change yet, and records them.
+    private mutating func planEach(
+        _ decide: (PlacementPlan, ClusterState.Topic, Placement) -> ReplicaSet?
+    ) {
+        for topic in state.topics {
+            leads = [:]
+            for placement in topic.placements {
+                if let leader = placement.replicas.first { leads[leader.server, default: 0] += 1 }
+            }
+            for (number, placement) in topic.placements.enumerated() {
+                guard let next = decide(self, topic, placement),
+                    changed[topic.id, default: []].insert(number).inserted
+                else { continue }
+                if placement.isSettled { movingCount += 1 }
+                note(placement.wanted, by: -1)
+                note(next, by: 1)
+                for server in next.servers where !placement.wanted.servers.contains(server) {
+                    reserveSpace(on: server)
+                }
+                changes.append(
+                    .place(
+                        id: topic.id, partition: UInt32(number), assignment: placement.assignment,
+                        next))
+            }
+        }
+    }
+
     /// The next replicas of a partition; `nil` if they stay as they are.
-    private mutating func next(_ placement: Placement, _ count: ReplicaCount) -> ReplicaSet? {
+    private func next(_ placement: Placement, of topic: ClusterState.Topic) -> ReplicaSet? {
         let wanted = placement.wanted
         // A group without a majority cannot change its members.
-        let answering = wanted.voters.count { !silent.contains($0) }
-        guard !placement.isSettled || 2 * answering > wanted.voters.count else { return nil }
-        let roles = count.roles(
-            servers: loads.count, usable: usable, voters: wanted.voters.count)
+        guard !placement.isSettled || hasMajority(wanted.voters) else { return nil }
+        let roles = roles(of: placement, in: topic)
         let size = roles.voters + roles.learners
         let staying = wanted.servers.filter { mayStay(on: $0) }
-        var chosen = Array(staying.filter { !lost.contains($0) }.prefix(size))
+        var chosen = keep(size, of: staying.filter { !lost.contains($0) }, in: placement)
         while chosen.count < size, let server = bestServer(beside: chosen) {
             chosen.append(server)
         }
@@ -115,13 +151,93 @@ public struct PlacementPlan {
         let learners = Array(ranked.dropFirst(roles.voters))
         guard
             voters.sorted() != wanted.voters.sorted()
-                || learners.sorted() != wanted.learners.sorted()
+                || learners.sorted() != wanted.learners.sorted(),
+            hasMajority(voters)
         else { return nil }
-        let leader = leader(among: voters, before: wanted.voters.first)
-        let next = ReplicaSet(voters: [leader] + voters.filter { $0 != leader }, learners: learners)
-        note(wanted, by: -1)
-        note(next, by: 1)
-        return next
+        return replicas(voters, learners, after: wanted)
+    }
+
+    private func hasMajority(_ voters: [UInt32]) -> Bool {
+        2 * voters.count { !silent.contains($0) } > voters.count
+    }
+
+    /// The numbers of voters and learners that a partition should have.
+    private func roles(
+        of placement: Placement, in topic: ClusterState.Topic
+    ) -> (voters: Int, learners: Int) {
+        let count = topic.replicaCount
+        let voters = placement.wanted.voters
+        guard topic.id == .groupLog, count == .auto else {
+            return count.roles(servers: loads.count, usable: usable, voters: voters.count)
+        }
+        // A change of members waits for each new voter, and holds up the repairs after it.
+        let hopeless = placement.arriving.filter(lost.contains)
+        let able = loads.count { load in
+            voters.contains(load.number)
+                ? load.mode != .draining && !hopeless.contains(load.number)
+                : load.mode == .open && !load.isSilent
+        }
+        let hasAll = voters.count >= Self.groupLogVoters && hopeless.isEmpty
+        if able >= Self.groupLogVoters || (hasAll && usable >= Self.groupLogVoters) {
+            return (Self.groupLogVoters, 0)
+        }
+        // Four voters survive no more losses than three, and fewer losses of racks.
+        return count.roles(servers: loads.count, usable: usable, voters: min(3, voters.count))
+    }
+
+    /// The servers that keep their replicas if there are too many: voters, those that answer, those
+    /// that have the records, and those in different racks.
+    private func keep(_ size: Int, of servers: [UInt32], in placement: Placement) -> [UInt32] {
+        guard servers.count > size else { return servers }
+        let (voters, arriving) = (placement.wanted.voters, placement.arriving)
+        var kept: [UInt32] = []
+        func rank(_ server: UInt32) -> (Int, Int, Int, Int) {
+            (
+                voters.contains(server) ? 0 : 1, silent.contains(server) ? 1 : 0,
+                arriving.contains(server) ? 1 : 0,
+                kept.count { load($0)?.rack == load(server)?.rack }
+            )
+        }
+        while kept.count < size,
+            let best = servers.filter({ !kept.contains($0) }).min(by: { rank($0) < rank($1) })
+        {
+            kept.append(best)
+        }
+        return kept
+    }
+
+    /// The replicas of a partition after moves to other racks; `nil` if they stay as they are.
+    private func spread(_ placement: Placement) -> ReplicaSet? {
+        let wanted = placement.wanted
+        guard wanted.learners.isEmpty, !RackSpread(loads).isSpread(wanted.voters) else {
+            return nil
+        }
+        let able = loads.filter {
+            wanted.voters.contains($0.number)
+                || $0.replicaCount < capacities[$0.number]?.replicasMax ?? .max
+        }
+        let voters = RackSpread(able).spread(wanted.voters)
+        return voters == wanted.voters ? nil : replicas(voters, [], after: wanted)
+    }
+
+    /// Counts the replicas that are being copied against the free space of their servers.
+    private mutating func reserveSpaceForMoves() {
+        for placement in state.topics.lazy.flatMap(\.placements) where !placement.isSettled {
+            for server in placement.arriving { reserveSpace(on: server) }
+        }
+    }
+
+    private mutating func reserveSpace(on server: UInt32) {
+        guard let place = loads.firstIndex(where: { $0.number == server }) else { return }
+        loads[place].freeBytes -= min(loads[place].freeBytes, replicaBytesMean)
+    }
+
+    /// A replica set whose first voter is the one that should lead.
+    private func replicas(
+        _ voters: [UInt32], _ learners: [UInt32], after present: ReplicaSet
+    ) -> ReplicaSet {
+        let leader = leader(among: voters, before: present.voters.first)
+        return ReplicaSet(voters: [leader] + voters.filter { $0 != leader }, learners: learners)
     }
 
     /// The server that should get the next replica of a partition; `nil` if none can.

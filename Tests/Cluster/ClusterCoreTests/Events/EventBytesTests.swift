@@ -115,7 +115,7 @@ struct EventBytesTests {
     /// A state with a topic that was created between two deletions.
     static let snapshotWithTerms: ClusterState = {
         var state = ClusterState()
-        var start = start
+        var start = Self.start
         start.featureLevel = 4
         state.apply(.server(.found(store: store, name: "a")))
         state.apply(.server(.start(1, start)))

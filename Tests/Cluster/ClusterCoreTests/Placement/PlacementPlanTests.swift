@@ -157,6 +157,41 @@ struct PlacementPlanTests {
         #expect(wanted(state)[0].voters.count == 3)
     }
 
+    @Test("stay on a drained server while the others would have no majority")
+    func drainWithoutMajority() {
+        var state = state(servers: 3, partitions: [ReplicaSet(voters: [1, 2, 3])])
+        state.apply(.server(.setMode(3, .draining)))
+        #expect(PlacementPlan.changes(of: state, silent: [2]).isEmpty)
+        #expect(PlacementPlan.changes(of: state).count == 1)
+    }
+
+    @Test("of the group log are five from five servers on, if these can catch up")
+    func groupLog() {
+        let three = [ReplicaSet(voters: [1, 2, 3])]
+        var state = state(servers: 5, partitions: three)
+        state.apply(.topic(.create(id: .groupLog, name: "__g", partitions: three, settings: [])))
+        func voters() -> [UInt32]? {
+            state.topic(id: .groupLog)?.placements[0].wanted.voters.sorted()
+        }
+        #expect(PlacementPlan.changes(of: state, silent: [5]).isEmpty)
+        var repaired = state
+        settle(&repaired, silent: [5], lost: [3])
+        #expect(repaired.topic(id: .groupLog)?.placements[0].wanted.voters.sorted() == [1, 2, 4])
+        for change in PlacementPlan.changes(of: state) { state.apply(.topic(change)) }
+        #expect(voters() == [1, 2, 3, 4, 5])
+        settle(&state, lost: [5])
+        #expect(voters() == [1, 2, 3], "server 5 was lost before it had caught up")
+        settle(&state)
+        #expect(voters() == [1, 2, 3, 4, 5])
+        #expect(wanted(state) == three)
+        settle(&state, lost: [5])
+        #expect(voters() == [1, 2, 3, 4, 5], "no server can take its place")
+        state.apply(.server(.setMode(4, .draining)))
+        settle(&state, silent: [2])
+        #expect(voters() == [1, 3, 5])
+        #expect(state.decide(.server(.remove(4))) == .done)
+    }
+
     @Test("keep their number of votes in any cluster, and come to rest", arguments: 0..<200)
     func properties(seed: UInt64) throws {
         var generator = SplitMix64(seed: seed)
