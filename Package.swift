@@ -434,6 +434,13 @@ let package = Package(
                 "Disk", "Records", "Faults", "Bytes", deque, logging,
             ]),
         tests(
+            "Server/CoordinatorsTests",
+            [
+                "TestSupport", "Coordinators", "PartitionRuntime", "Traces", "Meters", "HostCore",
+                "GroupCore", "ClusterCore", "Replication", "SimulatedDisk", "Disk", "Records",
+                "Faults", logging,
+            ]),
+        tests(
             "Server/BrokerRuntimeTests",
             [
                 "TestSupport", "BrokerSupport", "BrokerRuntime", "Traces", "Meters", "GroupCore",

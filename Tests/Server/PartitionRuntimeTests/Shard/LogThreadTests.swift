@@ -9,7 +9,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import BrokerRuntime
+@testable import PartitionRuntime
 
 /// Callers that wait for the log thread, while the disk is slow or lacks a resource.
 @Suite("The log thread", .timeLimit(.minutes(10)))
@@ -32,16 +32,16 @@ struct LogThreadTests {
     @Test("keeps what waits while 64 MiB are uncommitted, and writes it when they are committed")
     func holdsBack() async throws {
         let disk = GatedDisk()
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
-        let partition = try broker.partition("logs", 0)
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1)
+        let partition = try server.partition(0)
         let answers = Answers()
         let sent = Answers()
         let count = 100
         let producer = try await disk.syncs.holding {
             let producer = Task {
                 for number in 0..<count {
-                    let batch = BrokerFixture.batch(number..<(number + 1), size: 1_000_000)
+                    let batch = Samples.batch(number..<(number + 1), size: 1_000_000)
                     try await partition.waitForRoom(for: batch.count)
                     partition.append(batch) { result in
                         switch result {
@@ -62,21 +62,19 @@ struct LogThreadTests {
         #expect(answers.faults == [])
         producer.cancel()
         #expect(partition.highWatermark == Offset(Int64(count)))
-        await broker.close()
+        await server.close()
     }
 
     @Test("answers all who ask while it ends")
     func answersAtTheEnd() async throws {
         let disk = GatedDisk()
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
-        let partition = try broker.partition("logs", 0)
-        _ = try await partition.append(BrokerFixture.batch(0..<5))
-        // The coordinator syncs its new log, and is ended before the log thread.
-        _ = try await broker.groups.listGroups()
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1)
+        let partition = try server.partition(0)
+        _ = try await partition.append(Samples.batch(0..<5))
         let answers = Answers()
         let closing = try await disk.syncs.holding {
-            let closing = Task { await broker.close() }
+            let closing = Task { await server.close() }
             // Its last syncs are held up.
             try await eventually("the thread is about to end") {
                 partition.inbox.withLock { $0.refusal != nil }
@@ -119,49 +117,50 @@ struct LogThreadTests {
         expecting code: ErrorCode, _ fault: (inout FaultPlan) -> Void
     ) async throws {
         let disk = SimulatedFileSystem(seed: 3)
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic(
+        let server = try TestServer(disk)
+        try await server.open(
             "logs", partitionCount: 2, settings: ["segment.bytes": "\(1 << 20)"])
-        let partition = try broker.partition("logs", 0)
+        let partition = try server.partition(0)
         for number in 0..<3 {
             _ = try await partition.append(
-                BrokerFixture.batch(number..<(number + 1), size: 300_000))
+                Samples.batch(number..<(number + 1), size: 300_000))
         }
         var plan = FaultPlan()
         plan.pathPart = "-0/"
         fault(&plan)
         disk.faults = plan
         do throws(Fault) {
-            _ = try await partition.append(BrokerFixture.batch(3..<4, size: 300_000))
+            _ = try await partition.append(Samples.batch(3..<4, size: 300_000))
             Issue.record("a log took a batch without what it needs")
         } catch {
             #expect(error.code == code)
         }
-        #expect(try await BrokerFixture.numbers(partition) == [0, 1, 2])
+        #expect(try await Samples.numbers(partition) == [0, 1, 2])
         disk.faults = FaultPlan()
         try await eventually("it takes records") {
-            _ = try partition.append(BrokerFixture.record(4))
+            _ = try partition.append(Samples.record(4))
             return true
         }
-        _ = try await partition.append(BrokerFixture.batch(5..<6))
+        _ = try await partition.append(Samples.batch(5..<6))
         // The refused batch may have been written or not: its producer got no outcome.
-        let numbers = try await BrokerFixture.numbers(partition)
+        let numbers = try await Samples.numbers(partition)
         #expect(numbers == [0, 1, 2, 4, 5] || numbers == [0, 1, 2, 3, 4, 5])
         #expect(await partition.describe().state == "online")
         disk.crash()
-        let again = try BrokerFixture.open(disk)
-        #expect(try await BrokerFixture.numbers(again.partition("logs", 0)) == numbers)
+        let again = try TestServer(disk)
+        try await again.open("logs", partitionCount: 2)
+        #expect(try await Samples.numbers(again.partition(0)) == numbers)
         await again.close()
-        await broker.close()
+        await server.close()
     }
 
     @Test("refuses records once the journal of votes has failed, and still ends")
     func journalFails() async throws {
         let disk = SimulatedFileSystem(seed: 3)
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 2, settings: [:])
-        let partition = try broker.partition("logs", 0)
-        _ = try await partition.append(BrokerFixture.batch(0..<5))
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 2)
+        let partition = try server.partition(0)
+        _ = try await partition.append(Samples.batch(0..<5))
         var plan = FaultPlan()
         plan.pathPart = HardStateJournal.name
         plan.sync = .always
@@ -170,44 +169,39 @@ struct LogThreadTests {
         var next = 5
         while true {
             do throws(Fault) {
-                _ = try await partition.append(BrokerFixture.batch(next..<(next + 1)))
+                _ = try await partition.append(Samples.batch(next..<(next + 1)))
                 next += 1
             } catch {
                 #expect(error.code == .storageFailed)
                 break
             }
         }
-        #expect(try await BrokerFixture.numbers(partition) == Array(0..<next))
-        await #expect(throws: Fault.self) {
-            try await broker.createTopic("more", partitionCount: 1, settings: [:])
-        }
-        // The log of groups is opened now, and can never have a leader.
-        let topic = try broker.topic("logs")
-        #expect(await GroupFixture.commit(broker, "readers", topic, [0: 1]) != [nil])
-        await broker.close()
+        #expect(try await Samples.numbers(partition) == Array(0..<next))
+        await server.close()
     }
 
     @Test("opens a log that lacked a descriptor when the server started")
     func opensLater() async throws {
         let disk = SimulatedFileSystem(seed: 3)
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 2, settings: [:])
-        _ = try await broker.partition("logs", 1).append(BrokerFixture.batch(0..<5))
-        await broker.close()
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 2)
+        _ = try await server.partition(1).append(Samples.batch(0..<5))
+        await server.close()
         var plan = FaultPlan()
         plan.pathPart = "-1/"
         plan.open = .always
         disk.faults = plan
-        let again = try BrokerFixture.open(disk)
-        let partition = try again.partition("logs", 1)
+        let again = try TestServer(disk)
+        try await again.open("logs", partitionCount: 2)
+        let partition = try again.partition(1)
         #expect(await partition.describe().state == "failed")
         disk.faults = FaultPlan()
         try await eventually("it takes records") {
-            _ = try partition.append(BrokerFixture.record(5))
+            _ = try partition.append(Samples.record(5))
             return true
         }
-        _ = try await partition.append(BrokerFixture.batch(6..<7))
-        #expect(try await BrokerFixture.numbers(partition) == Array(0..<7))
+        _ = try await partition.append(Samples.batch(6..<7))
+        #expect(try await Samples.numbers(partition) == Array(0..<7))
         await again.close()
     }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BrokerRuntime
 import CommitLog
 import Disk
 import Faults
 import Foundation
+import PartitionRuntime
 import PosixDisk
 import Records
 import SimulatedDisk
@@ -15,18 +15,18 @@ import Testing
 struct PartitionTests {
     private func withPartition(
         _ disk: SimulatedFileSystem = SimulatedFileSystem(), settings: [String: String] = [:],
-        _ change: (inout BrokerSettings) -> Void = { _ in },
-        _ body: (Partition, Broker) async throws -> Void
+        _ change: (inout StorageSettings) -> Void = { _ in },
+        _ body: (Partition, TestServer) async throws -> Void
     ) async throws {
-        let broker = try BrokerFixture.open(disk, change)
+        let server = try TestServer(disk, change)
         do {
-            _ = try await broker.createTopic("logs", partitionCount: 1, settings: settings)
-            try await body(broker.partition("logs", 0), broker)
+            try await server.open("logs", partitionCount: 1, settings: settings)
+            try await body(server.partition(0), server)
         } catch {
-            await broker.close()
+            await server.close()
             throw error
         }
-        await broker.close()
+        await server.close()
     }
 
     @Test("keeps the order of each of many writers, with offsets given once")
@@ -40,10 +40,10 @@ struct PartitionTests {
                             if step % 7 == 0 {
                                 let number = writer * 1000 + step
                                 let appended = try await partition.append(
-                                    BrokerFixture.batch(number..<(number + 1)))
+                                    Samples.batch(number..<(number + 1)))
                                 offsets.append(appended.baseOffset)
                             } else {
-                                let record = BrokerFixture.record(writer * 1000 + step)
+                                let record = Samples.record(writer * 1000 + step)
                                 offsets.append(try await partition.append(record).offset)
                             }
                         }
@@ -54,7 +54,7 @@ struct PartitionTests {
                 for try await result in group { all.append(result) }
                 return all
             }
-            let stored = try await BrokerFixture.numbers(partition)
+            let stored = try await Samples.numbers(partition)
             #expect(stored.count == 32 * 50)
             for (writer, given) in offsets {
                 for (step, offset) in given.enumerated() {
@@ -67,33 +67,33 @@ struct PartitionTests {
     @Test("answers pipelined records in order without a sync for each")
     func pipelines() async throws {
         let disk = GatedDisk()
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
-        let partition = try broker.partition("logs", 0)
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1)
+        let partition = try server.partition(0)
         let before = disk.syncs.count
         let pending = try await disk.syncs.holding {
-            try (0..<2000).map { try partition.append(BrokerFixture.record($0)) }
+            try (0..<2000).map { try partition.append(Samples.record($0)) }
         }
         for (number, record) in pending.enumerated() {
             #expect(try await record.offset == Offset(Int64(number)))
         }
         #expect(disk.syncs.count - before < 20)
-        await broker.close()
+        await server.close()
     }
 
     @Test("syncs many partitions in one round")
     func wideRounds() async throws {
         let disk = GatedDisk()
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 40, settings: [:])
-        let partitions = try (0..<40).map { try broker.partition("logs", $0) }
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 40)
+        let partitions = try (0..<40).map { try server.partition($0) }
         for round in 0..<5 {
             let pending = try await disk.syncs.holding {
-                try partitions.map { try $0.append(BrokerFixture.record(round)) }
+                try partitions.map { try $0.append(Samples.record(round)) }
             }
             for record in pending { #expect(try await record.offset == Offset(Int64(round))) }
         }
-        await broker.close()
+        await server.close()
     }
 
     @Test("wakes who waits at the tail, once there is something, and not before")
@@ -112,7 +112,7 @@ struct PartitionTests {
                 return seen
             }
             for number in 0..<20 {
-                _ = try await partition.append(BrokerFixture.record(number)).offset
+                _ = try await partition.append(Samples.record(number)).offset
             }
             #expect(try await reader.value == Array(0..<20))
         }
@@ -138,7 +138,7 @@ struct PartitionTests {
                     return error.code
                 }
             }
-            let good = BrokerFixture.batch(0..<3)
+            let good = Samples.batch(0..<3)
             let bytes = good.bytes.withMemoryRebound(to: UInt8.self) { Array($0) }
             #expect(await code([]) == .invalidBatch)
             #expect(await code(Array(bytes.prefix(60))) == .invalidBatch)
@@ -153,7 +153,7 @@ struct PartitionTests {
                 #expect(await code(changed) == .invalidBatch, "byte \(position)")
             }
             #expect(throws: Fault.self) {
-                try partition.append(BrokerFixture.record(0, size: 3000))
+                try partition.append(Samples.record(0, size: 3000))
             }
             #expect(partition.highWatermark == .zero)
             #expect(await code(bytes) == nil)
@@ -169,7 +169,7 @@ struct PartitionTests {
             var refused = 0
             for number in 0..<2000 {
                 do throws(Fault) {
-                    _ = try partition.append(BrokerFixture.record(number, size: 200))
+                    _ = try partition.append(Samples.record(number, size: 200))
                 } catch {
                     #expect(error.code == .overloaded)
                     refused += 1
@@ -184,19 +184,19 @@ struct PartitionTests {
     func failedSync() async throws {
         let disk = SimulatedFileSystem()
         try await withPartition(disk) { partition, _ in
-            _ = try await partition.append(BrokerFixture.batch(0..<5))
+            _ = try await partition.append(Samples.batch(0..<5))
             disk.faults.sync = .always
             await #expect(throws: Fault.self) {
-                try await partition.append(BrokerFixture.batch(5..<6))
+                try await partition.append(Samples.batch(5..<6))
             }
             disk.faults.sync = .never
             do throws(Fault) {
-                _ = try await partition.append(BrokerFixture.batch(6..<7))
+                _ = try await partition.append(Samples.batch(6..<7))
                 Issue.record("a failed partition took a batch")
             } catch {
                 #expect(error.code == .storageFailed)
             }
-            #expect(try await BrokerFixture.numbers(partition) == Array(0..<5))
+            #expect(try await Samples.numbers(partition) == Array(0..<5))
             #expect(await partition.describe().state == "failed")
         }
     }
@@ -204,29 +204,29 @@ struct PartitionTests {
     @Test("refuses appends on a full disk, reads on, and resumes by itself")
     func fullDisk() async throws {
         let disk = SimulatedFileSystem()
-        try await withPartition(disk) { partition, broker in
-            _ = try await partition.append(BrokerFixture.batch(0..<5))
+        try await withPartition(disk) { partition, server in
+            _ = try await partition.append(Samples.batch(0..<5))
             disk.faults.capacity = disk.usedSpace + 64
             do throws(Fault) {
-                _ = try await partition.append(BrokerFixture.batch(5..<6, size: 5000))
+                _ = try await partition.append(Samples.batch(5..<6, size: 5000))
                 Issue.record("a full disk took a batch")
             } catch {
                 #expect(error.code == .diskFull)
             }
-            // The batch is refused shortly before the broker updates the disk's state.
-            while broker.diskState == .ok { await Task.yield() }
-            #expect(try await BrokerFixture.numbers(partition) == Array(0..<5))
+            // The batch is refused shortly before the guardian updates the disk's state.
+            while server.manager.disk.state == .ok { await Task.yield() }
+            #expect(try await Samples.numbers(partition) == Array(0..<5))
             disk.faults.capacity = 1 << 44
-            while broker.diskState != .ok { await Task.yield() }
-            _ = try await partition.append(BrokerFixture.batch(5..<7))
-            #expect(try await BrokerFixture.numbers(partition) == Array(0..<7))
+            while server.manager.disk.state != .ok { await Task.yield() }
+            _ = try await partition.append(Samples.batch(5..<7))
+            #expect(try await Samples.numbers(partition) == Array(0..<7))
         }
     }
 
     @Test("finds offsets from both ends and by time, whatever is asked for")
     func finds() async throws {
         try await withPartition { partition, _ in
-            _ = try await partition.append(BrokerFixture.batch(0..<10))
+            _ = try await partition.append(Samples.batch(0..<10))
             #expect(try await partition.deleteRecords(before: Offset(3)) == Offset(3))
             for (query, expected) in [
                 (OffsetQuery.earliest, 3), (.latest, 10), (.last(4), 6), (.last(100), 3),
@@ -252,37 +252,37 @@ struct PartitionTests {
     func keepsHouse() async throws {
         let disk = SimulatedFileSystem()
         let time = TestClock()
-        let broker = try BrokerFixture.open(disk, clock: time.clock) {
+        let server = try TestServer(disk, clock: time.clock) {
             $0.housekeepingMilliseconds = 10
         }
-        _ = try await broker.createTopic(
+        try await server.open(
             "logs", partitionCount: 1, settings: ["segment.ms": "1000", "retention.ms": "5000"])
-        let partition = try broker.partition("logs", 0)
-        _ = try await partition.append(BrokerFixture.batch(0..<5))
+        let partition = try server.partition(0)
+        _ = try await partition.append(Samples.batch(0..<5))
         time.advance(milliseconds: 60_000)
         while partition.logStartOffset < Offset(5) { await Task.yield() }
         while try stores(disk) > 1 { await Task.yield() }
-        _ = try await partition.append(BrokerFixture.batch(5..<6))
-        #expect(try await BrokerFixture.numbers(partition, from: 5) == [5])
-        await broker.close()
+        _ = try await partition.append(Samples.batch(5..<6))
+        #expect(try await Samples.numbers(partition, from: 5) == [5])
+        await server.close()
     }
 
     @Test("finds damage in closed segments while nobody reads them")
     func scrubs() async throws {
         let disk = SimulatedFileSystem()
-        let broker = try BrokerFixture.open(disk) { $0.scrubBytesPerSecond = 1 << 30 }
-        _ = try await broker.createTopic(
+        let server = try TestServer(disk) { $0.scrubBytesPerSecond = 1 << 30 }
+        try await server.open(
             "logs", partitionCount: 1, settings: ["segment.bytes": "\(1 << 20)"])
-        let partition = try broker.partition("logs", 0)
+        let partition = try server.partition(0)
         for number in 0..<30 {
             _ = try await partition.append(
-                BrokerFixture.batch(number..<(number + 1), size: 100_000))
+                Samples.batch(number..<(number + 1), size: 100_000))
         }
         let folder = try disk.list("/data/partitions")[0]
         disk.mutate("/data/partitions/\(folder)/00000000000000000000.store") { $0[5000] ^= 1 }
         while await partition.describe().damaged.isEmpty { await Task.yield() }
         #expect(await partition.describe().damaged == [0..<1])
-        await broker.close()
+        await server.close()
     }
 
     @Test("opens many logs of ten segments with few descriptors")
@@ -303,7 +303,7 @@ struct PartitionTests {
                 now: Timestamp(milliseconds: 1), seed: UInt64(number))
             for step in 0..<10 {
                 let result = log.append(
-                    [BrokerFixture.batch(step..<(step + 1), size: 900)],
+                    [Samples.batch(step..<(step + 1), size: 900)],
                     now: Timestamp(milliseconds: 1))
                 #expect(result.failure == nil)
             }

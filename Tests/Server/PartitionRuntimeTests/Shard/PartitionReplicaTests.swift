@@ -4,6 +4,7 @@ import ClusterCore
 import CommitLog
 import Disk
 import Faults
+import HostCore
 import RaftCore
 import Records
 import Replication
@@ -11,7 +12,7 @@ import SimulatedDisk
 import Synchronization
 import Testing
 
-@testable import BrokerRuntime
+@testable import PartitionRuntime
 
 /// The calls that the log thread makes for a partition, one by one.
 @Suite("A partition's log")
@@ -22,31 +23,25 @@ struct PartitionReplicaTests {
         _ durability: TopicSettings.Durability = .fsync,
         _ body: (PartitionLoop, Partition) throws -> Void
     ) throws {
-        let threads = StorageThreads(settings: BrokerSettings(), clock: TestClock().clock)
-        defer {
-            threads.readers.close()
-            threads.syncers.close()
+        try TestServer.withShard(on: disk) { shard in
+            var settings = TopicSettings()
+            settings.durability = durability
+            let spec = TestServer.spec(0, settings: settings)
+            let partition = Partition(
+                topic: "logs", group: spec.group, shard: shard, batchSizeMax: 1 << 20)
+            let journal = try HardStateJournal(directory: "/data", on: disk)
+            let log = PartitionLoop(
+                node: ReplicaNode(
+                    ReplicaNode.Settings(node: 1, cluster: 0, incarnation: 1), journal: journal,
+                    now: shard.disk.clock.time),
+                owner: try LogThread.Handover.open(partition, by: spec, record: nil).get().log)
+            try body(log, partition)
         }
-        try disk.createDirectory("/log")
-        let partition = Partition(
-            topic: "logs", number: 0, group: GroupID(high: 1, low: 1, partition: 0),
-            threads: threads,
-            batchSizeMax: 1 << 20, onDamagedIndex: { _, _ in })
-        let replica = try threads.openReplica(
-            of: partition, directory: "/log", logGroup: 1, on: disk, settings: LogSettings(),
-            syncing: SyncPolicy(durability), seed: 1)
-        let journal = try HardStateJournal(directory: "/", on: disk)
-        let log = PartitionLoop(
-            node: ReplicaNode(
-                ReplicaNode.Settings(node: 1, cluster: 0, incarnation: 1), journal: journal,
-                now: threads.clock.time),
-            owner: PartitionReplica(partition: partition, replica: replica))
-        try body(log, partition)
     }
 
     /// A batch of an idempotent producer.
     private func batch(sequence: Int32, epoch: Int16 = 0) -> BatchBuffer {
-        let buffer = BrokerFixture.batch(0..<2)
+        let buffer = Samples.batch(0..<2)
         BatchHeader.number(
             buffer.mutableBytes, producerID: 7, epoch: epoch, baseSequence: sequence)
         return buffer
@@ -75,7 +70,7 @@ struct PartitionReplicaTests {
     func duplicateWaits() throws {
         try withLog { (log, partition) throws in
             let answers = Answers()
-            partition.append(BrokerFixture.batch(0..<3), completion: answers.completion("plain"))
+            partition.append(Samples.batch(0..<3), completion: answers.completion("plain"))
             partition.append(batch(sequence: 0), completion: answers.completion("first"))
             log.append()
             // These batches arrive while the sync of the first ones runs.

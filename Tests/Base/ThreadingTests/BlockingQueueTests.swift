@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import DequeModule
 import Testing
-
-@testable import BrokerRuntime
+import Threading
 
 @Suite("The queue of a thread")
 struct BlockingQueueTests {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BrokerRuntime
 import CommitLog
 import Faults
+import HostCore
+import PartitionRuntime
 import Records
 import SimulatedDisk
 import Testing
@@ -12,17 +13,18 @@ struct PartitionQueriesTests {
     @Test("the highest timestamp, the term of an offset and the end of a term come from the log")
     func queries() async throws {
         let disk = SimulatedFileSystem()
-        var broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
-        var partition = try broker.partition("logs", 0)
+        var server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1)
+        var partition = try server.partition(0)
         #expect(try await partition.recordWithMaxTimestamp() == nil)
         let first = partition.term
-        _ = try await partition.append(BrokerFixture.batch(5..<9))
-        await broker.close()
+        _ = try await partition.append(Samples.batch(5..<9))
+        await server.close()
 
-        broker = try BrokerFixture.open(disk)
-        partition = try broker.partition("logs", 0)
-        let second = try await partition.append(BrokerFixture.batch(0..<2)).term
+        server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1)
+        partition = try server.partition(0)
+        let second = try await partition.append(Samples.batch(0..<2)).term
         let highest = try #require(try await partition.recordWithMaxTimestamp())
         #expect(highest.offset == Offset(3))
         #expect(highest.timestamp == Timestamp(milliseconds: 1008))
@@ -33,17 +35,19 @@ struct PartitionQueriesTests {
         #expect(end.term == first && end.offset == Offset(4))
         let last = try await partition.endOffset(ofTerm: second)
         #expect(last.term == second && last.offset == Offset(6))
-        await broker.close()
+        await server.close()
     }
 
     @Test("a topic that is gone is not asked")
     func gone() async throws {
-        let broker = try BrokerFixture.open(SimulatedFileSystem())
-        _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
-        let partition = try broker.partition("logs", 0)
-        try await broker.deleteTopic("logs")
+        let server = try TestServer(SimulatedFileSystem())
+        try await server.open("logs", partitionCount: 1)
+        let partition = try server.partition(0)
+        server.manager.perform(
+            .release([partition.group], because: Fault(.topicNotFound, "the topic was deleted")))
+        try await server.manager.request(.flush)
         await #expect(throws: Fault.self) { try await partition.term(at: .zero) }
         await #expect(throws: Fault.self) { try await partition.recordWithMaxTimestamp() }
-        await broker.close()
+        await server.close()
     }
 }

@@ -6,7 +6,7 @@ import SimulatedDisk
 import Synchronization
 import Testing
 
-@testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("The disk's guardian")
 struct DiskGuardianTests {
@@ -33,54 +33,35 @@ struct DiskGuardianTests {
 
     @Test("measures the disk before the log thread's first turn")
     func measuresAtOpening() async throws {
-        var settings = BrokerSettings()
-        settings.diskCriticalBytes = 1 << 62
-        try disk.createDirectory("/data")
-        let store = try ServerStore("/data", on: disk)
-        let threads = StorageThreads(settings: settings, clock: time.clock)
-        defer { threads.close() }
-        let journal = try store.directory.openJournal(isAlone: true) { _ in }
-        // The first command keeps the thread in its first turn.
-        let pause = BlockingQueue<Never>()
-        threads.queue.push(.run { _ in _ = pause.takeOne() })
-        let thread = LogThread.start(
-            threads: threads, journal: journal,
-            guardian: DiskGuardian(
-                fileSystem: disk, directory: "/data", settings: settings, state: state),
-            settings: settings)
-        #expect(threads.refusal?.code == .diskFull)
-        pause.close()
-        _ = try await threads.stop(because: Broker.stopping)
-        thread.join()
+        let server = try TestServer(disk, isHeld: true) { $0.diskCriticalBytes = 1 << 62 }
+        #expect(server.manager.disk.refusal?.code == .diskFull)
+        await server.close()
     }
 
     private func withGuardian(
-        reserveBytes: UInt64 = 100_000, _ body: (inout DiskGuardian, StorageThreads) throws -> Void
+        reserveBytes: UInt64 = 100_000, _ body: (inout DiskGuardian, DiskContext) throws -> Void
     ) throws {
-        var settings = BrokerSettings()
+        var settings = StorageSettings()
         settings.diskReserveBytes = reserveBytes
         settings.diskCriticalBytes = 1_000_000
         settings.diskLowBytes = 0
-        try disk.createDirectory("/data")
-        let threads = StorageThreads(
-            settings: settings, clock: time.clock, observe: { [events] in events.add($0) })
-        defer {
-            threads.readers.close()
-            threads.syncers.close()
-        }
+        let context = DiskContext(
+            try TestServer.directory(on: disk), settings: settings, clock: time.clock,
+            observe: { [events] in events.add($0) })
+        defer { context.close() }
         var guardian = DiskGuardian(
             fileSystem: disk, directory: "/data", settings: settings, state: state)
-        guardian.check(threads: threads)
-        #expect(threads.refusal == nil)
-        try body(&guardian, threads)
+        guardian.check(disk: context)
+        #expect(context.refusal == nil)
+        try body(&guardian, context)
     }
 
     @Test("names the bytes that are left, and the settings that ask for more")
     func namesSettings() throws {
-        try withGuardian { guardian, threads in
+        try withGuardian { guardian, context in
             disk.faults.capacity = disk.usedSpace + 5000
-            guardian.check(threads: threads)
-            let fault = try #require(threads.refusal)
+            guardian.check(disk: context)
+            let fault = try #require(context.refusal)
             #expect(fault.code == .diskFull)
             #expect(fault.message.contains("5000 bytes left"))
             #expect(fault.message.contains("from 1100000 on (disk.critical and disk.reserve)"))
@@ -91,21 +72,21 @@ struct DiskGuardianTests {
         "refuses until a write succeeds where no room is not a matter of bytes",
         arguments: [0, 100_000] as [UInt64])
     func triesWrites(reserveBytes: UInt64) throws {
-        try withGuardian(reserveBytes: reserveBytes) { guardian, threads in
+        try withGuardian(reserveBytes: reserveBytes) { guardian, context in
             disk.faults.room = .always
-            guardian.noteDiskFull(threads: threads)
-            let message = try #require(threads.refusal).message
+            guardian.noteDiskFull(disk: context)
+            let message = try #require(context.refusal).message
             #expect(message.contains("found no room, although"))
             #expect(!message.contains("although 0 bytes"))
             for _ in 0..<100 {
                 time.advance(milliseconds: 1000)
-                guardian.check(threads: threads)
-                #expect(threads.refusal != nil)
+                guardian.check(disk: context)
+                #expect(context.refusal != nil)
             }
             disk.faults.room = .never
             time.advance(milliseconds: 1000)
-            guardian.check(threads: threads)
-            #expect(threads.refusal == nil)
+            guardian.check(disk: context)
+            #expect(context.refusal == nil)
             // Each change of the state is reported once.
             #expect(events.all == ["full", "has room"])
             let reserve = try disk.status(of: "/data/reserve")
@@ -136,7 +117,7 @@ struct DiskGuardianTests {
 
     @Test("keeps room that a file system cannot compress away")
     func writesNoise() throws {
-        try withGuardian { guardian, threads in
+        try withGuardian { guardian, context in
             let bytes = try #require(disk.contents("/data/reserve"))
             #expect(bytes.count == 100_000)
             #expect(Set(bytes.prefix(4096)).count == 256)

@@ -6,7 +6,7 @@ import Replication
 import SimulatedDisk
 import Testing
 
-@testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("The times at which records arrive")
 struct ArrivalTimesTests {

@@ -5,23 +5,23 @@ import Faults
 import RaftCore
 import Records
 import Replication
+import SimulatedDisk
 import TestSupport
 import Testing
 
-@testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("Storage events in the log")
 struct StorageEventTests {
     @Test("have a level, a message and fields that scripts can read")
-    func lines() {
-        let threads = StorageThreads(settings: BrokerSettings(), clock: TestClock().clock)
-        defer {
-            threads.readers.close()
-            threads.syncers.close()
+    func lines() throws {
+        try TestServer.withShard(on: SimulatedFileSystem()) { shard in
+            check(
+                Partition(topic: "logs", group: TestServer.group(3), shard: shard, batchSizeMax: 1))
         }
-        let partition = Partition(
-            topic: "logs", number: 3, group: GroupID(high: 1, low: 1, partition: 3),
-            threads: threads, batchSizeMax: 1 << 20, onDamagedIndex: { _, _ in })
+    }
+
+    private func check(_ partition: Partition) {
         let error = FileError(.write, "/data/file", code: 5, reason: .inputOutput)
         let events: [(StorageEvent, String)] = [
             (

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import BrokerRuntime
+import PartitionRuntime
 import Records
 import SimulatedDisk
 import TestSupport
@@ -14,17 +14,17 @@ import Traces
     private func withPartition(
         on disk: GatedDisk, _ body: (Partition, SpanRecorder) async throws -> Void
     ) async throws {
-        let broker = try BrokerFixture.open(disk)
-        _ = try await broker.createTopic("orders", partitionCount: 1, settings: [:])
-        try await body(broker.partition("orders", 0), broker.requests.traces)
-        await broker.close()
+        let server = try TestServer(disk)
+        try await server.open("orders", partitionCount: 1)
+        try await body(server.partition(0), server.manager.disk.traces)
+        await server.close()
     }
 
     @Test func anAppendHasASpanForEachOfItsParts() async throws {
         try await withPartition(on: GatedDisk()) { partition, traces in
             let request = try #require(TraceContext(Self.first))
-            _ = try await partition.append(BrokerFixture.batch(0..<3))
-            _ = try await partition.append(BrokerFixture.batch(3..<5), trace: request)
+            _ = try await partition.append(Samples.batch(0..<3))
+            _ = try await partition.append(Samples.batch(3..<5), trace: request)
             let spans = traces.spans(of: request.trace)
             #expect(spans.map(\.name) == ["queue", "append", "sync"])
             for span in spans {
@@ -46,11 +46,11 @@ import Traces
             let requests = try [Self.first, Self.second].map { try #require(TraceContext($0)) }
             let before = disk.syncs.count
             let pending = try await disk.syncs.holding {
-                let held = try partition.append(BrokerFixture.record(0))
+                let held = try partition.append(Samples.record(0))
                 // The others come while it is being synced, and share the next sync.
                 try await eventually("a sync has begun") { disk.syncs.count > before }
                 return try [held]
-                    + requests.map { try partition.append(BrokerFixture.record(1), trace: $0) }
+                    + requests.map { try partition.append(Samples.record(1), trace: $0) }
             }
             for record in pending { _ = try await record.offset }
             let syncs = requests.flatMap { traces.spans(of: $0.trace) }.filter { $0.name == "sync" }
@@ -61,8 +61,8 @@ import Traces
     @Test func aRequestThatIsNotTracedHasNoSpans() async throws {
         try await withPartition(on: GatedDisk()) { partition, traces in
             let request = try #require(TraceContext(Self.first)).unsampled
-            _ = try await partition.append(BrokerFixture.batch(0..<1), trace: request)
-            _ = try await partition.append(BrokerFixture.record(1), trace: request).offset
+            _ = try await partition.append(Samples.batch(0..<1), trace: request)
+            _ = try await partition.append(Samples.record(1), trace: request).offset
             #expect(traces.spans(of: request.trace).isEmpty)
         }
     }

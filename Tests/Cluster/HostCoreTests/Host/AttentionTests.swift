@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import BrokerRuntime
+@testable import HostCore
 
 @Suite("Attention to a replica")
 struct AttentionTests {

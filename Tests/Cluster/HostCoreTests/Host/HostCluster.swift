@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Disk
+import Faults
+import HostCore
+import RaftCore
+import Records
+import Replication
+import SimulatedDisk
+import Testing
+
+/// The hosts of servers 1 to 3, each with a replica of one group, and a clock that the test moves.
+final class HostCluster {
+    static let group = GroupID(topic: TopicID(high: 1, low: 1), partition: 0)
+
+    private var hosts: [ReplicaHost] = []
+    private var now: Int64 = 0
+    private var messages: [NodeMessage] = []
+    /// The reports of each server so far.
+    private var reports: [UInt32: [ReplicaReport]] = [:]
+    /// The senders and receivers of all messages so far.
+    var routes: Set<[UInt64]> = []
+
+    static func id(_ server: UInt32) -> ReplicaID {
+        ReplicaID(server, of: StoreID(rawValue: UInt128(server)), assignment: 1)
+    }
+
+    /// Runs the hosts until the first voter leads.
+    ///
+    /// - Parameter voters: The first members; the other replicas wait to be added.
+    init(
+        voters: [UInt32] = [1, 2, 3], group: GroupID = group,
+        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0
+    ) throws {
+        for server in UInt32(1)...3 {
+            let disk = SimulatedFileSystem(modelsPowerCuts: false)
+            try disk.createDirectory("/data")
+            let store = StoreID(rawValue: UInt128(server))
+            let directory = try DataDirectory("/data", on: disk, newID: store)
+            var identity = NodeIdentity(store: store)
+            identity.server = server
+            let host = ReplicaHost(
+                ReplicaNode(
+                    ReplicaNode.Settings(identity, hasPeers: true),
+                    journal: try directory.openJournal(isAlone: false) { _, _ in }, now: time),
+                leaderPause: leaderPause)
+            let spec = ReplicaSpec(
+                group: group, topic: "logs",
+                content: .partition(ReplicaFolder(topic: group.topic, partition: 0), settings),
+                place: ReplicaPlace(
+                    id: Self.id(server), voters: voters.contains(server) ? voters.map(Self.id) : []),
+                hasPeers: true)
+            host.add(
+                try spec.open(in: directory, record: nil, now: time.wall, seed: UInt64(server)),
+                spec)
+            hosts.append(host)
+        }
+        run(seconds: 2)
+        #expect(leaders == [voters[0]])
+    }
+
+    private var time: NodeTime {
+        NodeTime(wall: Timestamp(milliseconds: 1_700_000_000_000 + now), milliseconds: now)
+    }
+
+    subscript(server: UInt32) -> ReplicaHost { hosts[Int(server) - 1] }
+
+    func replica(_ server: UInt32) -> Replica { self[server].node.sortedReplicas[0] }
+
+    /// The servers whose replicas lead.
+    var leaders: [UInt32] { (1...3).filter { replica($0).isReady } }
+
+    /// Gives a command to all hosts.
+    func perform(_ command: HostCommand) {
+        for host in hosts { host.perform(command) }
+    }
+
+    /// Lets time pass; messages and syncs take 10 ms.
+    func run(seconds: Int) {
+        for _ in 0..<(seconds * 100) {
+            now += 10
+            let arriving = messages
+            messages = []
+            for (server, host) in zip(UInt32(1)..., hosts) {
+                host.node.now = time
+                for message in arriving where message.to == server { host.receive(message) }
+                if now.isMultiple(of: 1000) { _ = host.tend() }
+                let outputs = host.endTurn()
+                reports[server, default: []] += host.takeReports()
+                for output in outputs { perform(output, at: host.node) }
+            }
+        }
+    }
+
+    private func perform(_ output: ReplicaNode.Output, at node: ReplicaNode) {
+        switch output {
+        case .send(let message):
+            messages.append(message)
+            routes.insert([message.from, message.to])
+        case .sync(let round): node.endSync(round, round.parts.map { $0.run() })
+        case .read(let read): node.endRead(read, read.run())
+        default: break
+        }
+    }
+
+    /// Removes a server's reports, and returns the values that `select` finds in them.
+    func take<Value>(from server: UInt32, _ select: (ReplicaReport) -> Value?) -> [Value] {
+        reports.removeValue(forKey: server)?.compactMap(select) ?? []
+    }
+}

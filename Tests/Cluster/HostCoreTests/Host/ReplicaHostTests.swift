@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Faults
+import HostCore
+import RaftCore
+import Records
+import Replication
+import Testing
+
+@Suite("A host of replicas")
+struct ReplicaHostTests {
+    private let group = HostCluster.group
+
+    private func members(_ voters: [UInt32]) -> Configuration {
+        Configuration(voters: voters.map(HostCluster.id), learners: [])
+    }
+
+    private func settled(_ cluster: HostCluster, at server: UInt32) -> Set<UInt32> {
+        Set(
+            cluster.take(from: server) {
+                if case .settled(let groups) = $0 { groups.first?.assignment } else { nil }
+            })
+    }
+
+    // MARK: Goals
+
+    @Test("brings a group to the wanted members, and reports that until the goal changes")
+    func reachesMembers() throws {
+        let cluster = try HostCluster(voters: [1])
+        let wanted = members([1, 2, 3])
+        cluster.perform(.setGoal(GroupGoal(members: wanted, assignment: 2), of: group))
+        cluster.run(seconds: 1)
+        #expect(settled(cluster, at: 1) == [])
+        cluster.run(seconds: 20)
+        for server in UInt32(1)...3 {
+            #expect(cluster.replica(server).raft.configuration == wanted)
+        }
+        #expect(settled(cluster, at: 1) == [2])
+        #expect(settled(cluster, at: 2) == [])
+        cluster.run(seconds: 2)
+        #expect(settled(cluster, at: 1) == [2])
+        cluster.perform(.setGoal(GroupGoal(), of: group))
+        cluster.run(seconds: 2)
+        #expect(settled(cluster, at: 1) == [])
+    }
+
+    @Test("reports the voters in sync once, and again after a change")
+    func inSync() throws {
+        let cluster = try HostCluster()
+        func reported() -> [[UInt32]] {
+            cluster.take(from: 1) {
+                if case .inSync(_, _, let servers) = $0 { servers } else { nil }
+            }
+        }
+        cluster.run(seconds: 5)
+        #expect(reported() == [[1, 2, 3]])
+        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.run(seconds: 10)
+        #expect(reported() == [[1, 2]])
+    }
+
+    // MARK: Syncing
+
+    @Test("syncs a log always from before it gets other replicas until they have left")
+    func forcedSyncing() throws {
+        var settings = TopicSettings()
+        settings.durability = .os
+        let cluster = try HostCluster(voters: [1], settings: settings)
+        let replica = cluster.replica(1)
+        #expect(replica.syncing == .never)
+        // Server 2 never answers, so it stays a learner.
+        cluster[2].perform(.refuse([1]))
+        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.run(seconds: 3)
+        #expect(replica.syncing == .always)
+        #expect(replica.raft.configuration.learners == [HostCluster.id(2)])
+
+        // Neither the end of the goal nor a new setting ends that.
+        cluster.perform(.setGoal(nil, of: group))
+        settings.durability = .interval(milliseconds: 100)
+        try cluster[1].configure(group, settings)
+        #expect(replica.syncing == .always)
+        cluster.run(seconds: 3)
+        #expect(replica.syncing == .always)
+
+        cluster.perform(.setGoal(GroupGoal(members: members([1]), assignment: 3), of: group))
+        cluster.run(seconds: 5)
+        cluster.perform(.setGoal(GroupGoal(), of: group))
+        cluster.run(seconds: 2)
+        #expect(replica.syncing == .interval(milliseconds: 100))
+    }
+
+    // MARK: Transfers
+
+    @Test("gives a group to its preferred leader once that may lead and nothing moves")
+    func preferredLeader() throws {
+        let cluster = try HostCluster()
+        cluster.perform(.setGoal(GroupGoal(leader: 3), of: group))
+        cluster.run(seconds: 5)
+        #expect(cluster.leaders == [1])
+        let story: [(Set<UInt32>, isMoving: Bool, leader: UInt32)] = [
+            ([1, 2], false, 1), ([1, 2, 3], true, 1), ([1, 2, 3], false, 3),
+        ]
+        for (eligible, isMoving, leader) in story {
+            cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: eligible, isMoving: isMoving)))
+            cluster.run(seconds: 5)
+            #expect(cluster.leaders == [leader])
+        }
+    }
+
+    @Test("leaves a group with a new leader for the pause")
+    func leaderPause() throws {
+        let cluster = try HostCluster(leaderPause: 20_000)
+        cluster.perform(.setGoal(GroupGoal(leader: 2), of: group))
+        cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [1, 2, 3], isMoving: false)))
+        cluster.run(seconds: 15)
+        #expect(cluster.leaders == [1])
+        cluster.run(seconds: 10)
+        #expect(cluster.leaders == [2])
+    }
+
+    @Test("gives its groups away if it may not lead, even while replicas move")
+    func leaves() throws {
+        let cluster = try HostCluster(leaderPause: 60_000)
+        cluster.perform(.setGoal(GroupGoal(leader: 1), of: group))
+        cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [2], isMoving: true)))
+        cluster.run(seconds: 8)
+        #expect(cluster.leaders == [2])
+    }
+
+    @Test("transfers a group on request, if it leads and the heir votes")
+    func transfers() throws {
+        let cluster = try HostCluster(voters: [1, 2])
+        func code(at server: UInt32, to heir: UInt32) -> ErrorCode? {
+            do throws(Fault) {
+                _ = try cluster[server].respond(to: .transfer(group, to: heir))
+                return nil
+            } catch {
+                return error.code
+            }
+        }
+        #expect(code(at: 2, to: 1) == .notLeader)
+        #expect(code(at: 1, to: 3) == .overloaded)
+        #expect(code(at: 1, to: 2) == nil)
+        cluster.run(seconds: 2)
+        #expect(cluster.leaders == [2])
+    }
+
+    @Test(
+        "reports the end of a handover once, also if the heir never answers",
+        arguments: [true, false])
+    func handOver(isAnswered: Bool) throws {
+        let cluster = try HostCluster()
+        #expect(try cluster[2].respond(to: .handOver).transfers == [])
+        if !isAnswered { cluster[3].perform(.refuse([1, 2])) }
+        #expect(try cluster[1].respond(to: .handOver).transfers == [group])
+        cluster.run(seconds: 10)
+        #expect(cluster.leaders == [isAnswered ? 3 : 1])
+        let ended = cluster.take(from: 1) {
+            if case .transferEnded(let group) = $0 { group } else { nil }
+        }
+        #expect(ended == [group])
+    }
+
+    // MARK: Lost servers
+
+    @Test("neither hears nor answers a server that was given up")
+    func lostServers() throws {
+        let cluster = try HostCluster()
+        let term = cluster.replica(1).raft.term
+        cluster[1].perform(.refuse([2, 3]))
+        cluster.routes = []
+        cluster.run(seconds: 10)
+        // The others have elected a leader in a later term, and tell server 1 in vain.
+        #expect(cluster.replica(2).raft.term > term)
+        #expect(cluster.routes.contains { $0[1] == 1 })
+        #expect(!cluster.routes.contains { $0[0] == 1 })
+        #expect(cluster.replica(1).raft.term == term)
+    }
+
+    @Test("restores a group from the replica that is left, unless that has changed")
+    func restores() throws {
+        let cluster = try HostCluster()
+        cluster[2].perform(.refuse([1, 3]))
+        cluster.run(seconds: 5)
+        let left = try #require(try cluster[2].respond(to: .listReplicas).replicas.first).survivor
+        var order = GroupRestoration(
+            group: group, lastIndex: .zero, lastTerm: left.lastTerm, term: Term(100), learners: [])
+        let fault = #expect(throws: Fault.self) { try cluster[2].respond(to: .restore([order])) }
+        #expect(fault?.code == .overloaded)
+        #expect(cluster.replica(2).raft.configuration == members([1, 2, 3]))
+        order.lastIndex = left.lastIndex
+        _ = try cluster[2].respond(to: .restore([order]))
+        cluster.run(seconds: 5)
+        #expect(cluster.replica(2).isReady && cluster.replica(2).raft.term >= Term(100))
+        #expect(cluster.replica(2).raft.configuration == members([2]))
+    }
+
+    // MARK: The metadata log
+
+    @Test("reports the voters of the metadata log, and when it begins and ceases to lead that")
+    func controls() throws {
+        let cluster = try HostCluster(group: .metadata)
+        _ = try cluster[1].respond(to: .transfer(.metadata, to: 2))
+        cluster.run(seconds: 2)
+        let story = cluster.take(from: 1) { report -> String? in
+            switch report {
+            case .controllers(let voters): "voters \(voters)"
+            case .controlling(let leader): leader == nil ? "follows" : "leads"
+            default: nil
+            }
+        }
+        #expect(story.first == "voters [1, 2, 3]")
+        #expect(story.filter { !$0.hasPrefix("voters") } == ["leads", "follows"])
+    }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Disk
+import Faults
+import HostCore
+import Replication
+import SimulatedDisk
+import Testing
+
+@Suite("A data directory")
+struct DataDirectoryTests {
+    private let disk = SimulatedFileSystem()
+    private static let id = "6f0c6097eb69edca9268ee477d110cf6"
+
+    private func open(newID: UInt128 = 7) throws -> DataDirectory {
+        _ = try DataDirectory.lock("/data", on: disk)
+        return try DataDirectory("/data", on: disk, newID: StoreID(rawValue: newID))
+    }
+
+    private func write(_ text: String, to name: String) throws {
+        try disk.createDirectory("/data")
+        try disk.open("/data/" + name, .create).write(Array(text.utf8), at: 0)
+    }
+
+    private var mark: String? {
+        disk.contents("/data/store.id").map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    @Test("keeps its id in the form that earlier releases read, up to their feature level")
+    func firstForm() throws {
+        let first = "cordwood-store-1\n00000000000000000000000000000007\n"
+        let directory = try open()
+        #expect(mark == first)
+        try directory.write(featureLevel: 3)
+        disk.crash()
+        #expect(mark == first)
+        #expect(try open(newID: 8).storeID == StoreID(rawValue: 7))
+        #expect(try open().readFeatureLevel() == 3)
+    }
+
+    @Test("records a higher level in the second form, durably and with the same id")
+    func secondForm() throws {
+        try write("cordwood-store-1\n\(Self.id)\n", to: "store.id")
+        try open().write(featureLevel: 4)
+        disk.crash()
+        #expect(mark == "cordwood-store-2\n\(Self.id)\n4\n")
+        #expect(try open().storeID.text == Self.id)
+        #expect(try open().readFeatureLevel() == 4)
+    }
+
+    @Test("is refused, unchanged, at a level that this release does not know")
+    func higherLevel() throws {
+        let level = ClusterState.knownLevel + 1
+        try write("cordwood-store-2\n\(Self.id)\n\(level)\n", to: "store.id")
+        let calls = disk.mutatingCalls
+        let fault = #expect(throws: Fault.self) {
+            try DataDirectory("/data", on: disk, newID: StoreID(rawValue: 7))
+        }
+        #expect(fault?.code == .unsupportedFormat)
+        #expect(fault?.message.contains("feature level \(level)") == true)
+        #expect(disk.mutatingCalls == calls)
+    }
+
+    @Test(
+        "gets no new id in place of a damaged one",
+        arguments: [
+            "", "cordwood-store-1\n", "cordwood-store-1\nxyz\n", "cordwood-store-1\n\(id)\n4\n",
+            "cordwood-store-2\n\(id)\n", "cordwood-store-2\n\(id)\n70000\n",
+            "cordwood-store-3\n\(id)\n4\n",
+        ])
+    func damagedMark(text: String) throws {
+        try write(text, to: "store.id")
+        let fault = #expect(throws: Fault.self) { try open() }
+        #expect(fault?.code == .dataDirectoryUnusable)
+        #expect(mark == text)
+    }
+
+    @Test("keeps lost servers and a promise through a crash")
+    func clusterFiles() throws {
+        let directory = try open()
+        #expect(try directory.readLostServers() == [] && directory.readPromise() == nil)
+        try directory.writeLostServers([5, 2])
+        try directory.write(promise: StoreID(rawValue: 9))
+        disk.crash()
+        #expect(try open().readLostServers() == [2, 5])
+        #expect(try open().readPromise() == StoreID(rawValue: 9))
+    }
+
+    @Test("tells the folders of replicas from stray files, and removes them")
+    func folders() throws {
+        let directory = try open()
+        let folders = [1, 4].map {
+            ReplicaFolder(topic: TopicID(high: 1, low: 2), partition: 3, assignment: $0)
+        }
+        try directory.make(folders)
+        try write("x", to: "partitions/notes.txt")
+        try write("x", to: "partitions/\(folders[0].name)/file")
+        #expect(try Set(directory.partitions().known) == Set(folders))
+        #expect(try directory.partitions().strays == ["notes.txt"])
+        for _ in 0..<2 { try directory.remove(folders[0]) }
+        disk.crash()
+        #expect(try open().partitions().known == [folders[1]])
+    }
+}
