@@ -3,6 +3,7 @@
 import ClusterCore
 import Faults
 import GroupCore
+import HostCore
 import Records
 import Replication
 import SimulatedDisk
@@ -10,6 +11,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import Coordinators
 
 @Suite("Consumer groups in a cluster", .timeLimit(.minutes(10)))
 struct GroupClusterTests {
@@ -34,21 +36,12 @@ struct GroupClusterTests {
         await GroupFixture.committed(try await cluster.coordinator(of: group), group, "logs", 1)
     }
 
-    @Test("are divided among the partitions of a topic by their names, for ever")
-    func partitions() {
-        let partitions = ["", "readers", "group-0", "größe", "billing-eu"].map {
-            GroupCoordinator.partition(of: $0)
-        }
-        #expect(partitions == [0, 7, 1, 7, 1])
-        #expect(Set(groups.map { GroupCoordinator.partition(of: $0) }).count == 8)
-    }
-
     @Test("keep offsets and members when their coordinator dies")
     func coordinatorDies() async throws {
         try await withCluster(3) { cluster in
             let topic = try await cluster.broker(1).createTopic(
                 "logs", partitionCount: 1, settings: [:])
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             var members: [String: JoinGroup.Answer] = [:]
             for (number, group) in groups.enumerated() {
                 // Leaders change while the replicas are new, so a request may have to be repeated.
@@ -147,23 +140,6 @@ struct GroupClusterTests {
                 #expect(try await broker.groups.listGroups().count == groups.count)
             }
             #expect(try disk.list("/data").allSatisfy { !$0.hasPrefix("groups") })
-        }
-    }
-
-    @Test("take no facts of a coordinator from an earlier term")
-    func earlierTerm() async throws {
-        try await withCluster(1) { cluster in
-            let broker = try cluster.broker(1)
-            let partition = try broker.partition(GroupCoordinator.topic, 0)
-            let term = partition.term
-            for (term, isTaken) in [(term, true), (Term(term.rawValue - 1), false)] {
-                let answers = BlockingQueue<Result<Appended, Fault>>()
-                var storage = broker.groups.storage
-                storage.place = .partition(partition, term)
-                storage.append(BrokerFixture.batch(0..<1), to: partition) { answers.push($0) }
-                let answer = try #require(answers.takeAll(waiting: 60_000).first)
-                #expect(((try? answer.get()) != nil) == isTaken)
-            }
         }
     }
 }

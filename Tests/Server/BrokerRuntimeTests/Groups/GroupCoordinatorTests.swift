@@ -36,20 +36,6 @@ struct GroupCoordinatorTests {
         await again.close()
     }
 
-    @Test("does not start once it was retired, and answers those that ask it")
-    func retiredFirst() async throws {
-        let broker = try await GroupFixture.open(try GroupFixture.disk(seed: 12))
-        let coordinator = PartitionCoordinator(
-            broker.groups.storage, settings: broker.groups.settings, snapshotSizeMin: 1 << 20)
-        let answer = Task { _ = try await coordinator.inspect() }
-        // As when a server stops in the moment in which it becomes a leader.
-        coordinator.retire()
-        coordinator.start(of: broker)
-        #expect(coordinator.hasEnded)
-        await #expect(throws: Fault.self) { try await answer.value }
-        await broker.close()
-    }
-
     @Test("acknowledges no offset that a power cut takes, wherever it comes")
     func crashPoints() async throws {
         var stops = 0

@@ -2,6 +2,7 @@
 
 import Faults
 import GroupCore
+import HostCore
 import Records
 import Replication
 import SimulatedDisk
@@ -47,7 +48,7 @@ struct GroupLagsTests {
             let topic = try await cluster.broker(1).createTopic(
                 "logs", partitionCount: 1, settings: [:])
             try await cluster.waitForReplicas(of: "logs", 3)
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             try await cluster.waitForVotes()
             try await cluster.append(0..<8, to: "logs")
             let groups = (0..<8).map { "group-\($0)" }

@@ -4,6 +4,7 @@ import Bytes
 import ClusterCore
 import Faults
 import GroupCore
+import HostCore
 import Records
 import SimulatedDisk
 import TestSupport
@@ -184,7 +185,7 @@ struct LagInTimeTests {
             let topic = try await cluster.broker(1).createTopic(
                 "logs", partitionCount: 1, settings: [:])
             try await cluster.waitForReplicas(of: "logs", 3)
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             try await cluster.waitForVotes()
             try await cluster.ask("the group takes an offset", of: "readers") {
                 await GroupFixture.commit($0, "readers", topic, [0: 0]) == [nil]
