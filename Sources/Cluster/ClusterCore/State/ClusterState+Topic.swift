@@ -59,7 +59,7 @@ extension ClusterState {
             return settings
         }
 
-        static func check(partitionCount: Int) throws(Fault) {
+        package static func check(partitionCount: Int) throws(Fault) {
             guard (1...partitionCountMax).contains(partitionCount) else {
                 throw Fault(
                     .invalidPartitionCount,

@@ -14,6 +14,8 @@ final class GroupSteward {
     /// The steward's state for an open replica.
     private final class Charge {
         var syncingAlone: SyncPolicy
+        /// Whether that policy applies with other replicas too.
+        var isRelaxed = false
         var attention = Attention()
         /// The voters in sync that were reported last.
         var inSync: (term: Term, servers: [UInt32])?
@@ -49,8 +51,9 @@ final class GroupSteward {
         self.leaderPause = leaderPause
     }
 
-    func add(_ replica: Replica, syncingAlone: SyncPolicy) {
+    func add(_ replica: Replica, syncingAlone: SyncPolicy, isRelaxed: Bool) {
         charges[replica.group] = Charge(syncingAlone: syncingAlone)
+        charges[replica.group]?.isRelaxed = isRelaxed
         tendSyncing(of: replica)
     }
 
@@ -141,7 +144,8 @@ final class GroupSteward {
         let isAlone =
             replica.raft.configuration.members == [replica.id] && replica.raft.membersAreSettled
             && goals[replica.group]?.members == nil
-        return isAlone ? charges[replica.group]?.syncingAlone ?? .always : .always
+        guard let charge = charges[replica.group], isAlone || charge.isRelaxed else { return .always }
+        return charge.syncingAlone
     }
 
     private func tendSyncing(of replica: Replica) {

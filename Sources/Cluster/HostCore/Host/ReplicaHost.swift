@@ -40,7 +40,7 @@ package final class ReplicaHost {
     package func add(_ replica: Replica, _ spec: ReplicaSpec, for owner: AnyObject? = nil) {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
-        steward.add(replica, syncingAlone: spec.syncingAlone)
+        steward.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         noteMembers(of: replica)
     }
 

@@ -47,8 +47,11 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var place: ReplicaPlace
     /// The term before the group's first election.
     package var initialTerm = Term.zero
-    /// Whether the server is a member of a cluster.
-    package var hasPeers: Bool
+    /// Ticks without work after which the group stops its clock; `nil` for never.
+    package var quietTicks: Int?
+    /// Whether the topic's durability applies even with other replicas, which only benchmarks want:
+    /// a power cut may then lose acknowledged records.
+    package var relaxesReplication = false
 
     package init(
         group: GroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
@@ -57,7 +60,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         self.topic = topic
         self.content = content
         self.place = place
-        self.hasPeers = hasPeers
+        // Without other replicas none depends on this one's clock, so it need not run.
+        quietTicks = hasPeers ? 20 : 1
     }
 
     /// The replica of the metadata log.
@@ -153,14 +157,13 @@ package struct ReplicaSpec: Sendable, Equatable {
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
         // An acknowledgement of several replicas promises that each has synced the record. The log
         // may know of others by now, which the host checks.
-        settings.syncing = place == ReplicaPlace(only: place.id) ? syncingAlone : .always
+        settings.syncing = place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id
         settings.initialTerm = initialTerm
         settings.raft.rotation = group.low &+ UInt64(group.partition)
         // Each server carries out the changes of the cluster as soon as it knows of them.
         settings.raft.announcesCommits = group == .metadata
-        // Without other replicas none depends on this one's clock, so it need not run.
-        settings.raft.quietTicks = hasPeers ? 20 : 1
+        settings.raft.quietTicks = quietTicks
         return settings
     }
 }

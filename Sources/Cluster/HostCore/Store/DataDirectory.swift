@@ -160,12 +160,9 @@ package struct DataDirectory: Sendable {
     /// Removes all files of a replica; a missing folder is no error.
     package func remove(_ folder: ReplicaFolder) throws(FileError) {
         let folder = path(of: folder)
-        do throws(FileError) {
-            for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
-            try fileSystem.removeDirectory(folder)
-        } catch  where error.reason == .notFound {
-            return
-        }
+        guard try fileSystem.status(of: folder) != nil else { return }
+        for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
+        try fileSystem.removeDirectory(folder)
         try syncPartitions()
     }
 }

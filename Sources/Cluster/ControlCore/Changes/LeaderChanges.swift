@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+package import Faults
+internal import HostCore
+internal import Replication
+
+
+/// Transfers of leadership that operators ask for, and those before a server stops.
+package final class LeaderChanges {
+    /// Milliseconds until a transfer counts as failed.
+    private static let transferTime: Int64 = 5000
+
+    private let context: ControlContext
+    /// The groups whose transfer has ended since the last hand-over began.
+    private var transferred: Set<GroupID> = []
+
+    init(_ context: ControlContext) { self.context = context }
+
+    /// Gives a partition to the first of its servers; continues with whether another one led it.
+    package func electPreferred(
+        of name: String, _ number: Int, then completion: @escaping Completion<Bool>
+    ) throws(Fault) {
+        let view = context.view
+        let topic = try view.topic(name, hasPeers: context.settings.layout.hasPeers)
+        guard topic.placements.indices.contains(number) else {
+            throw Fault(
+                .partitionNotFound,
+                "\(name) has partitions 0 to \(topic.placements.count - 1), not \(number)")
+        }
+        let group = GroupID(topic: topic.id, partition: number)
+        let replicas = topic.placements[number].wanted.servers
+        // The only replica leads, even before it was elected.
+        guard let preferred = replicas.first, replicas != [view.own] else {
+            return completion(.success(false))
+        }
+        guard let leader = view.leader(of: group)?.server else {
+            throw Fault(.notLeader, "\(name)-\(number) has no leader at the moment")
+        }
+        guard leader != preferred else { return completion(.success(false)) }
+        guard view.isConnected(preferred) else {
+            throw Fault(.unreachable, "server \(preferred) is not connected")
+        }
+        let late = Fault(.overloaded, "server \(preferred) cannot lead \(name)-\(number) yet")
+        context.call(
+            leader, TransferCall(group: group, heir: preferred),
+            then: step(of: completion) { [context] _ in
+                context.wait(atMost: Self.transferTime) {
+                    context.view.leader(of: group)?.server == preferred
+                } then: {
+                    completion($0 ? .success(true) : .failure(late))
+                }
+            })
+    }
+
+    /// Transfers all groups with other voters; continues once those lead, or after a time.
+    package func handOver(within milliseconds: Int64, then completion: @escaping Completion<Void>) {
+        // The others take nothing from a retired server.
+        guard context.failure == nil else { return completion(.success(())) }
+        var groups: [GroupID]?
+        transferred = []
+        context.ask(.handOver) { result in
+            if case .success(let response) = result { groups = response.transfers } else { groups = [] }
+        }
+        context.wait(atMost: milliseconds) { [self] in
+            groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
+        } then: { _ in
+            // The others elect leaders for the rest when this server is gone.
+            completion(.success(()))
+        }
+    }
+
+    func noteEnd(ofTransferOf group: GroupID) { transferred.insert(group) }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(TransferCall.self) { [context] call, _, completion in
+            context.ask(.transfer(call.group, to: call.heir)) { completion($0.map { _ in NoContent() }) }
+        }
+    }
+}

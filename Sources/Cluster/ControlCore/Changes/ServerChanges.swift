@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+internal import HostCore
+
+
+/// Changes of servers and placements that operators ask for.
+package final class ServerChanges {
+    private let context: ControlContext
+    private let proposals: Proposals
+
+    init(_ context: ControlContext, _ proposals: Proposals) {
+        self.context = context
+        self.proposals = proposals
+    }
+
+    /// Throws unless the servers of this one's cluster can move replicas.
+    package func checkCluster() throws(Fault) {
+        try context.settings.layout.requireCluster()
+        guard context.state.featureLevel >= ClusterState.movingLevel else {
+            throw Fault(
+                .invalidArgument, "not all servers of the cluster can move replicas yet",
+                hint: "Start all of them with the same release.")
+        }
+    }
+
+    private func propose(
+        then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
+    ) {
+        let checked: Proposals.Decision = { state throws(Fault) in
+            try self.checkCluster()
+            return try decide(state)
+        }
+        proposals.submit(checked, then: finishing(completion))
+    }
+
+    /// Sets what a server is used for.
+    package func setMode(
+        _ mode: ServerMode, of number: UInt32, then completion: @escaping Completion<Void>
+    ) {
+        propose(then: completion) { [self] state throws(Fault) in
+            // Proposed even if it looks void here: this server may lack another one's change.
+            if let server = state.server(number), server.mode != mode {
+                switch mode {
+                case .open: break
+                case .maintenance: try checkMaintenance(of: number, in: state)
+                case .draining: try Self.checkDraining(of: number, in: state)
+                }
+            }
+            return [.server(.setMode(number, mode))]
+        }
+    }
+
+    /// Removes a drained server for good.
+    package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
+        propose(then: completion) { [context] _ throws(Fault) in
+            // Without its vote nothing could be changed any more, if it was the only one.
+            guard !context.view.controllers.contains(number) else {
+                throw Fault(
+                    .invalidArgument, "server \(number) still votes on changes of the cluster",
+                    hint: "Drain it first. It loses its vote within seconds.")
+            }
+            return [.server(.remove(number))]
+        }
+    }
+
+    /// Moves a partition to other servers, the first of which should lead.
+    package func move(
+        _ name: String, _ number: Int, to servers: [UInt32], then completion: @escaping Completion<Void>
+    ) {
+        propose(then: completion) { [self] _ throws(Fault) in
+            let topic = try context.view.topic(name, hasPeers: true)
+            guard topic.placements.indices.contains(number) else {
+                throw Fault(
+                    .partitionNotFound,
+                    "\(name) has partitions 0 to \(topic.placements.count - 1), not \(number)")
+            }
+            let placement = topic.placements[number]
+            let present = placement.wanted
+            guard servers.count == present.servers.count else {
+                throw Fault(
+                    .invalidArgument,
+                    "\(name)-\(number) has \(present.servers.count) replicas, "
+                        + "and \(servers.count) servers are named")
+            }
+            for server in servers where !present.servers.contains(server) {
+                try checkTakesReplicas(server)
+            }
+            let wanted = ReplicaSet(
+                voters: Array(servers.prefix(present.voters.count)),
+                learners: Array(servers.dropFirst(present.voters.count)))
+            guard wanted != present else { return [] }
+            try RackSpread(context.view.loads).checkMove(from: present, to: wanted)
+            return [
+                .topic(
+                    .place(
+                        id: topic.id, partition: UInt32(number), assignment: placement.assignment,
+                        wanted))
+            ]
+        }
+    }
+
+    /// Has the first moves of a balance plan recorded, and continues with their number.
+    package func begin(_ moves: [BalancePlan.Move], then completion: @escaping Completion<Int>) {
+        var count = 0
+        let decide: Proposals.Decision = { state throws(Fault) in
+            let room = PlacementPlan.movesMax - state.movingCount
+            guard room > 0 else {
+                throw Fault(
+                    .overloaded, "\(state.movingCount) partitions are moving already",
+                    hint: "Try again when they have arrived.")
+            }
+            // Each move concerns one partition.
+            let first = Array(moves.prefix(room))
+            count = first.count
+            return BalancePlan.changes(for: first, of: state).map { .topic($0) }
+        }
+        // A move of a partition that has changed meanwhile is refused, and the others count.
+        proposals.awaitController(
+            then: step(of: completion) { [proposals] in
+                proposals.offer(decide) { completion($0.map { _ in count }) }
+            })
+    }
+
+    // MARK: Checks
+
+    /// Throws if something would stop while a server is away.
+    private func checkMaintenance(of number: UInt32, in state: ClusterState) throws(Fault) {
+        let silent = context.view.silent
+        let away = silent.union(state.servers.filter { $0.mode == .maintenance }.map(\.number) + [number])
+        try state.checkMajorities(without: away, of: number)
+        let voters = context.view.controllers
+        guard !voters.contains(number) || 2 * voters.count(where: away.contains) < voters.count else {
+            throw Fault(.invalidArgument, "without server \(number) the cluster could not be changed")
+        }
+        // Until a move is over, its group may have fewer members than the state says.
+        let isMoving = state.topics.lazy.flatMap(\.placements).contains { placement in
+            !placement.isSettled && placement.replicas.contains { $0.server == number }
+        }
+        guard !isMoving || silent.contains(number) else {
+            throw Fault(
+                .invalidArgument, "replicas are moving to or from server \(number)",
+                hint: "Try again when they have arrived.")
+        }
+    }
+
+    /// Throws if a topic is to have more replicas than servers would be left.
+    private static func checkDraining(of number: UInt32, in state: ClusterState) throws(Fault) {
+        let left = state.servers.count { $0.mode != .draining && $0.number != number }
+        for topic in state.topics {
+            guard case .fixed(let count) = topic.replicaCount, count > left else { continue }
+            throw Fault(
+                .invalidArgument,
+                "\(topic.name) is to have \(count) replicas, and \(left) servers would be left",
+                hint: "Add a server, or set replicas of the topic to auto or to a smaller number.")
+        }
+    }
+
+    private func checkTakesReplicas(_ number: UInt32) throws(Fault) {
+        guard let server = context.state.server(number) else {
+            throw Fault(.memberNotFound, "the cluster has no server \(number)")
+        }
+        guard server.mode == .open, context.view.isConnected(number) else {
+            throw Fault(
+                .invalidArgument,
+                "server \(number) takes no new replicas: it is "
+                    + (server.mode == .open ? "not connected" : "drained or in maintenance"))
+        }
+    }
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+
+/// Creates, grows, configures and deletes topics.
+///
+/// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
+/// the other servers.
+package final class TopicChanges {
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let gate: FeatureGate
+
+    init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
+        self.context = context
+        self.proposals = proposals
+        self.gate = gate
+    }
+
+    private var checks: TopicChecks { TopicChecks(context) }
+
+    /// Creates a topic.
+    ///
+    /// - Parameter replicas: The number of replicas of each partition, unless `settings` has one.
+    package func create(
+        _ name: String, partitionCount: Int?, settings: [TopicOverride],
+        replicas: ReplicaCount = .auto, validateOnly: Bool = false,
+        then completion: @escaping Completion<AppliedTopic>
+    ) throws(Fault) {
+        try TopicName.check(name)
+        try context.state.checkIsNew(name)
+        let count = partitionCount ?? context.topicDefaults.partitionCount
+        try ClusterState.Topic.check(partitionCount: count)
+        let overrides = try [TopicOverride]().changed(set: settings, reset: [])
+        try checks.checkLimits(of: overrides)
+        propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
+            try state.checkIsNew(name)
+            let id = TopicID(high: context.random.next(), low: context.random.next())
+            var topic = ClusterState.Topic(id: id, name: name, partitionCount: count, overrides: overrides)
+            let partitions = try place(&topic, asked: replicas)
+            return (
+                topic, .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
+            )
+        }
+    }
+
+    /// Chooses the servers of a new topic, and records a fixed number of replicas among its settings.
+    private func place(
+        _ topic: inout ClusterState.Topic, asked: ReplicaCount
+    ) throws(Fault) -> [ReplicaSet] {
+        // Kafka's clients always name a number, which a standalone server cannot honour.
+        let asked = context.settings.layout.hasPeers ? asked : .auto
+        let replicas = topic.replicaCount == .auto ? asked : topic.replicaCount
+        let partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
+        // With one server a client has no choice, so its number says nothing about later.
+        let state = context.state
+        if replicas != .auto, state.servers.count > 1, state.featureLevel >= ClusterState.movingLevel {
+            let setting = TopicOverride(name: ClusterState.Topic.replicasSetting, value: replicas.text)
+            topic.overrides = try topic.overrides.changed(set: [setting], reset: [])
+        }
+        try TopicChecks.check(topic.overrides, voterCount: partitions[0].voters.count)
+        return partitions
+    }
+
+    private func choose(
+        _ replicas: ReplicaCount, count: Int, for name: String
+    ) throws(Fault) -> [ReplicaSet] {
+        let loads = context.view.loads
+        let partitions = try Placement.choose(partitionCount: count, replicas: replicas, on: loads)
+        try checks.checkFit(partitions, of: name, on: loads)
+        return partitions
+    }
+
+    /// Adds partitions to a topic.
+    ///
+    /// - Parameter count: The new total.
+    package func grow(
+        _ name: String, to count: Int, validateOnly: Bool = false,
+        then completion: @escaping Completion<AppliedTopic>
+    ) throws(Fault) {
+        try ClusterState.Topic.check(partitionCount: count)
+        propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
+            var topic = try changeable(name)
+            let before = topic.partitionCount
+            guard count > before else {
+                throw Fault(
+                    .invalidPartitionCount, "\(name) has \(before) partitions, and \(count) is not more")
+            }
+            let partitions = try choose(topic.replicaCount, count: count - before, for: name)
+            topic.partitionCount = count
+            return (topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions))
+        }
+    }
+
+    /// Sets and resets settings of a topic.
+    ///
+    /// - Parameter replacesAll: Whether all other settings are reset as well, except for `replicas`,
+    ///   which Kafka's clients do not know.
+    package func configure(
+        _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
+        validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
+    ) throws(Fault) {
+        try checks.checkLimits(of: changes)
+        propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
+            var topic = try changeable(name)
+            let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
+                .filter { replacesAll && $0 != ClusterState.Topic.replicasSetting }
+            let reset = Set(reset + others).sorted()
+            topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
+            try checks.checkReplicas(of: topic, changes)
+            // Only the difference, and even if it looks void here: this server may not have applied a
+            // change that another one has acknowledged.
+            let isVoid = changes.isEmpty && reset.isEmpty
+            return (topic, isVoid ? nil : .configure(id: topic.id, set: changes, reset: reset))
+        }
+    }
+
+    /// Deletes a topic with its records.
+    ///
+    /// - Parameter id: The id that the topic must have; `nil` for any.
+    package func delete(_ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>) {
+        let decide: Proposals.Decision = { [self] state throws(Fault) in
+            let topic = try changeable(name)
+            if let id, topic.id != id {
+                throw Fault(.topicNotFound, "there is no topic \(name) with the id \(id.text)")
+            }
+            guard state.featureLevel >= ClusterState.epochLevel else {
+                return [.topicDeleted(id: topic.id)]
+            }
+            try gate.mark(ClusterState.epochLevel)
+            let terms = topic.placements.indices.compactMap { number in
+                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term.rawValue
+            }
+            return [.topic(.delete(id: topic.id, lastTerm: max(topic.initialTerm, terms.max() ?? 0)))]
+        }
+        proposals.submit(decide, then: finishing(completion))
+    }
+
+    /// Proposes the change of a topic, and continues with the topic as it is afterwards, or would be.
+    private func propose(
+        validateOnly: Bool, then completion: @escaping Completion<AppliedTopic>,
+        _ decide: @escaping (ClusterState) throws(Fault) -> (ClusterState.Topic, TopicChange?)
+    ) {
+        var expected: ClusterState.Topic?
+        proposals.submit { state throws(Fault) in
+            let (topic, change) = try decide(state)
+            expected = topic
+            return validateOnly ? [] : change.map { [.topic($0)] } ?? []
+        } then: { [context] result in
+            completion(
+                result.map { _ in
+                    guard let expected else { preconditionFailure("a success without a decision") }
+                    // Another server may have deleted the topic meanwhile.
+                    let topic = validateOnly ? expected : context.state.topic(id: expected.id) ?? expected
+                    return AppliedTopic(topic: topic, settings: context.topicDefaults.settings(of: topic))
+                })
+        }
+    }
+
+    /// Returns a topic that users may change.
+    private func changeable(_ name: String) throws(Fault) -> ClusterState.Topic {
+        let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
+        guard !TopicName.isInternal(name) else {
+            throw Fault(.invalidTopicName, "\(name) is the server's own topic, which only it changes")
+        }
+        return topic
+    }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+internal import HostCore
+
+
+/// Checks of new topics and of changes to topics that depend on the servers.
+struct TopicChecks {
+    private let context: ControlContext
+
+    init(_ context: ControlContext) { self.context = context }
+
+    /// Throws if a server may open too few files for new partitions.
+    func checkFit(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault) {
+        for load in loads {
+            let added = partitions.count { $0.servers.contains(load.number) }
+            let most =
+                load.number == context.own
+                ? context.directory.fileSystem.replicasMax
+                : context.view.capacities[load.number]?.replicasMax ?? .max
+            guard added > 0, added > most - load.replicaCount else { continue }
+            throw Fault(
+                .invalidPartitionCount,
+                "\(name) would add \(added) replicas to server \(load.number), which has room for "
+                    + "\(max(0, most - load.replicaCount)): its limit of open files allows \(most) in all",
+                hint: "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
+                    + "restart it.")
+        }
+    }
+
+    /// Throws if an override exceeds this server's limits.
+    func checkLimits(of overrides: [TopicOverride]) throws(Fault) {
+        let limit = context.settings.messageBytesLimit
+        for override in overrides where override.name == "max.message.bytes" {
+            guard let bytes = Int(override.value), bytes > limit else { continue }
+            throw Fault(
+                .invalidSetting,
+                "max.message.bytes cannot be \(bytes): limits.record of this server is \(limit)",
+                hint: "Raise limits.record in the server's settings and restart it, or ask for less.")
+        }
+    }
+
+    /// Throws if a topic's settings do not fit its replicas, or these the number of servers.
+    ///
+    /// - Parameter changes: The settings that are being set.
+    func checkReplicas(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
+        let present = topic.placements[0].wanted.voters.count
+        guard case .fixed(let count) = topic.replicaCount, count != present else {
+            return try Self.check(changes, voterCount: present)
+        }
+        let servers = max(1, context.state.servers.count)
+        guard count <= servers else {
+            throw Fault(
+                .invalidSetting,
+                "\(count) replicas need as many servers, and the cluster has \(servers)")
+        }
+        try Self.check(topic.overrides, voterCount: count)
+    }
+
+    /// Throws if `min.insync.replicas` exceeds the replicas that an acknowledged record is on.
+    static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
+        let majority = voterCount / 2 + 1
+        for override in overrides where override.name == "min.insync.replicas" {
+            guard let count = Int(override.value), count > majority else { continue }
+            throw Fault(
+                .invalidSetting,
+                "min.insync.replicas cannot be \(count): each partition of the topic has "
+                    + (voterCount == 1 ? "one replica" : "\(voterCount) replicas")
+                    + ", and records are acknowledged by a majority of them")
+        }
+    }
+}
+
+extension ClusterState {
+    /// Throws if a topic with this name exists.
+    ///
+    /// Tools that create a topic if it is missing rely on this error taking precedence over any other.
+    package func checkIsNew(_ name: String) throws(Fault) {
+        guard topic(name)?.name.utf8.elementsEqual(name.utf8) == true else { return }
+        throw Fault(.topicExists, "there is a topic \(name) already")
+    }
+}
+
+extension ClusterView {
+    /// The topic with a name.
+    func topic(_ name: String, hasPeers: Bool) throws(Fault) -> ClusterState.Topic {
+        // Only valid names are looked up: `String` equality takes U+212A for `K`.
+        try TopicName.check(name)
+        guard let topic = state.topic(name) else { throw absence(ofTopic: name, hasPeers: hasPeers) }
+        return topic
+    }
+
+    /// The fault for a topic that this server does not know.
+    package func absence(ofTopic name: String, hasPeers: Bool) -> Fault {
+        do throws(Fault) {
+            try TopicName.check(name)
+        } catch {
+            return error
+        }
+        guard hasPeers, !hasJoined else { return Fault(.topicNotFound, "there is no topic \(name)") }
+        return Fault(
+            .unreachable, "the server has not heard yet whether there is a topic \(name) in its cluster")
+    }
+}

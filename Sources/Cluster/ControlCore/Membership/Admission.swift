@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import Replication
+
+
+/// Admits new servers; any member takes their requests.
+struct Admission {
+    /// Milliseconds of silence before a new server may take a place: longer than most restarts.
+    private static let takeoverSilence: Int64 = 30_000
+
+    private let context: ControlContext
+    private let proposals: Proposals
+
+    init(_ context: ControlContext, _ proposals: Proposals) {
+        self.context = context
+        self.proposals = proposals
+    }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(AdmitCall.self) { [self] call, _, completion in
+            admit(call) { result in
+                // Reports name a refusal that does not pass by itself.
+                switch result {
+                case .success: context.publish(.admission(call.store, name: call.name, refusal: nil))
+                case .failure(let fault) where !fault.code.isRetryable:
+                    context.publish(.admission(call.store, name: call.name, refusal: fault))
+                case .failure: break
+                }
+                completion(result.map { AdmitCall.Response(state: context.state) })
+            }
+        }
+    }
+
+    private func admit(_ call: AdmitCall, then completion: @escaping Completion<Void>) {
+        let admitted = step(of: completion) { (outcomes: [ClusterOutcome]) throws(Fault) in
+            guard case .server(let number)? = outcomes.first else {
+                throw Fault(.internalError, "an admission without a number")
+            }
+            let recorded = step(of: completion) { (_: [ClusterOutcome]) in
+                context.log(.notice, "admitted a server", ["server": "\(number)", "name": call.name])
+                completion(.success(()))
+            }
+            proposals.submit({ _ in [.server(.start(number, call.start))] }, then: recorded)
+        }
+        let decide: Proposals.Decision = { state in
+            let isKnown = state.servers.contains { $0.store == call.store }
+            let holder = isKnown ? nil : state.namesake(of: call.store, named: call.name)
+            let silent = holder.flatMap { context.view.isConnected($0) ? nil : $0 }
+            return [.server(.admit(store: call.store, name: call.name, silent: silent))]
+        }
+        proposals.submit(decide, then: admitted)
+    }
+
+    /// As the controller, throws for a takeover from a server that may come back or is needed.
+    ///
+    /// The server that was asked may have lost its connection to it alone.
+    static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
+        guard case .server(.admit(_, let name, let silent?)) = event else { return }
+        let view = context.view
+        let holder = "server \(silent) has the name \(TopicName.quoted(name)) already"
+        guard let silence = view.silence(of: silent, at: context.now.milliseconds),
+            !view.isRelayed(silent)
+        else { throw Fault(.invalidArgument, "\(holder), and is connected") }
+        guard silence >= takeoverSilence else {
+            // The new server asks again.
+            throw Fault(.joinFailed, "\(holder), and must be silent for \(takeoverSilence / 1000) s")
+        }
+        try view.state.checkReplaceable(silent, without: view.silent)
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AccessCore
+package import ClusterCore
+internal import Faults
+internal import HostCore
+
+
+/// A server's entry into its cluster after each start.
+package final class ClusterEntry {
+    /// Milliseconds for which a removed server stays connected, to learn of its removal.
+    package static let partingPause = PeerDirectory.partingPause
+
+    private let context: ControlContext
+    private let proposals: Proposals
+
+    init(_ context: ControlContext, _ proposals: Proposals) {
+        self.context = context
+        self.proposals = proposals
+    }
+
+    /// Founds the cluster if that was not done yet, and tells it of this server's start.
+    ///
+    /// Continues once this server has the cluster's state, the others know of the start, and the
+    /// founder has created the group log. May be repeated after a failure.
+    package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
+        let steps: [(@escaping Completion<Void>) -> Void] = [
+            found, { self.record(start, then: $0) }, rename, initialize,
+            // Clients may ask any server for replicas on this one.
+            proposals.awaitEffect, createGroupLog,
+        ]
+        forEach(steps[...], then: completion) { $0($1) }
+    }
+
+    /// Enforces the access rules of a new data directory, if the settings ask for that.
+    ///
+    /// Comes before any other change, so that no crash leaves a server without rules.
+    package func enforceAccessIfNew(then completion: @escaping Completion<Void>) {
+        propose(then: completion, initialAccess)
+    }
+
+    private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
+        state.revision == 0 && context.settings.enforcesAccessIfNew ? [.access(.setMode(.enforce))] : []
+    }
+
+    private func propose(
+        then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
+    ) {
+        proposals.submit(decide, then: finishing(completion))
+    }
+
+    private func found(then completion: @escaping Completion<Void>) {
+        let settings = context.settings
+        guard context.own == ClusterState.founder else { return completion(.success(())) }
+        propose(then: completion) { state in
+            guard state.clusterID == nil else { return [] }
+            return self.initialAccess(state)
+                + [.server(.found(store: settings.identity.store, name: settings.name))]
+        }
+    }
+
+    private func record(
+        _ start: ServerStart, mayRetry: Bool = true, then completion: @escaping Completion<Void>
+    ) {
+        proposals.submit { [context] state in
+            // The controller raises the level to the lowest that servers announce. A limit below the
+            // cluster's level comes too late, and must not keep the server out.
+            var start = start
+            let limit = max(context.settings.featureLevelMax, state.featureLevel)
+            start.featureLevel = min(start.featureLevel, limit)
+            return [.server(.start(context.own, start))]
+        } then: { [self] result in
+            switch result {
+            case .success:
+                context.publish(.joined)
+                completion(.success(()))
+            // The server knows the cluster's level by now.
+            case .failure(let fault) where fault.code == .unsupportedFormat && mayRetry:
+                record(start, mayRetry: false, then: completion)
+            case .failure(let fault): completion(.failure(fault))
+            }
+        }
+    }
+
+    /// Records a new `node.id` of this server, unless another one has it.
+    private func rename(then completion: @escaping Completion<Void>) {
+        let settings = context.settings
+        guard let known = context.state.server(context.own), known.name != settings.name else {
+            return completion(.success(()))
+        }
+        proposals.submit { _ in
+            [.server(.admit(store: settings.identity.store, name: settings.name, silent: nil))]
+        } then: { [context] result in
+            guard case .failure(let fault) = result, fault.code == .invalidArgument else {
+                return finishing(completion)(result)
+            }
+            context.log(
+                .warning, "this server keeps its earlier name in the cluster",
+                ["name": known.name, "reason": fault.message])
+            completion(.success(()))
+        }
+    }
+
+    /// Gives a cluster of one server its feature level and topic defaults.
+    ///
+    /// The log of a standalone server may begin with a snapshot, so no older release can join it.
+    private func initialize(then completion: @escaping Completion<Void>) {
+        guard context.state.servers.count == 1 else { return completion(.success(())) }
+        let defaults = context.settings.topicDefaults.entries
+        propose(then: completion) { state in
+            guard state.servers.count == 1 else { return [] }
+            return state.levelRaise
+                + (state.topicDefaults.isEmpty ? [.topic(.setDefaults(defaults))] : [])
+        }
+    }
+
+    private func createGroupLog(then completion: @escaping Completion<Void>) {
+        guard context.own == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil else {
+            return completion(.success(()))
+        }
+        propose(then: completion) { [context] state throws(Fault) in
+            guard state.topic(GroupsTopic.name) == nil else { return [] }
+            // The facts of a former standalone server are moved there by this server alone.
+            let partitions =
+                context.settings.holdsGroupLog
+                ? Array(repeating: ReplicaSet(voters: [context.own]), count: GroupsTopic.partitionCount)
+                : try Placement.choose(
+                    partitionCount: GroupsTopic.partitionCount, replicas: .auto, on: context.view.loads)
+            return [
+                .topic(
+                    .create(
+                        id: GroupsTopic.id, name: GroupsTopic.name, partitions: partitions,
+                        settings: GroupsTopic.settings))
+            ]
+        }
+    }
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+
+/// Goes on without servers that are lost for good, although they were the majority.
+///
+///     1. every remaining server gives the lost ones up: no message passes any more
+///     2. the server with the newest metadata log restores the controller, which removes the lost ones
+///     3. of each partition that cannot elect a leader, the newest replica is made the only voter
+///
+/// The caller may be any remaining server. If it stops in between, the same command goes on.
+package final class MajorityRecovery {
+    /// The replicas that the remaining servers have, by group.
+    private typealias Remains = [GroupID: [RemainingReplica]]
+
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let metadata: MetadataLog
+    private let peers: PeerDirectory
+
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
+        _ peers: PeerDirectory
+    ) {
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.peers = peers
+    }
+
+    /// Says what is lost without servers, and without all others that are down; changes nothing.
+    package func losses(
+        without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
+    ) throws(Fault) {
+        try context.settings.layout.requireCluster()
+        let lost = named.union(context.view.silent)
+        try remains(without: lost, isFinal: false) {
+            completion($0.map { self.losses(without: lost, $0) })
+        }
+    }
+
+    /// Gives servers up for good, and restores what is left on the others.
+    package func recover(
+        without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
+    ) throws(Fault) {
+        try context.settings.layout.requireCluster()
+        let resumable: Completion<ClusterLosses> = { result in
+            let hint =
+                "Repeat the command with the numbers of the servers; it goes on where it stopped."
+            completion(result.mapError { Fault($0.code, $0.message, hint: $0.hint ?? hint) })
+        }
+        let surveyed = step(of: resumable) { (remains: Remains) in
+            let losses = self.losses(without: lost, remains)
+            self.restoreAll(without: lost, remains) { resumable($0.map { losses }) }
+        }
+        try remains(
+            without: lost, isFinal: false,
+            then: step(of: completion) { [self] _ throws(Fault) in
+                context.log(
+                    .warning, "gives up servers that are lost for good", ["servers": "\(lost.sorted())"])
+                try remains(without: lost, isFinal: true, then: surveyed)
+            })
+    }
+
+    private func restoreAll(
+        without lost: Set<UInt32>, _ first: Remains, then completion: @escaping Completion<Void>
+    ) {
+        let steps: [(@escaping Completion<Void>) -> Void] = [
+            { self.restore([.metadata], first, then: $0) },
+            { self.proposals.submit({ _ in [.server(.giveUp(lost.sorted()))] }, then: finishing($0)) },
+            { [self] done in
+                let call = FollowCall(end: metadata.next)
+                forEach(remaining(without: lost)[...], then: done) {
+                    self.context.call($0, call, then: finishing($1))
+                }
+            },
+            { self.restorePartitions(without: lost, then: $0) },
+        ]
+        forEach(steps[...], then: completion) { $0($1) }
+    }
+
+    /// The replicas that take the place of those without a copy are open by now, and servers are known
+    /// that joined after this one's last news.
+    private func restorePartitions(without lost: Set<UInt32>, then completion: @escaping Completion<Void>) {
+        let surveyed = step(of: completion) { [self] (remains: Remains) in
+            let groups = context.state.topics.flatMap { topic in
+                topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
+            }
+            restore(groups, remains, then: completion)
+        }
+        do throws(Fault) {
+            try remains(without: lost, isFinal: true, then: surveyed)
+        } catch {
+            completion(.failure(error))
+        }
+    }
+
+    // MARK: Remaining servers
+
+    private func remaining(without lost: Set<UInt32>) -> [UInt32] {
+        (context.view.others.filter { !lost.contains($0) } + [context.own]).sorted()
+    }
+
+    /// Asks all servers but the lost ones for their replicas.
+    ///
+    /// None may be missing: it could have records that the others lack.
+    private func remains(
+        without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Remains>
+    ) throws(Fault) {
+        let silent = context.view.servers.filter { !lost.contains($0.number) && !$0.isConnected }
+        guard silent.isEmpty else {
+            throw Fault(
+                .invalidArgument,
+                "\(silent.map { "server \($0.number) (\($0.name))" }.joined(separator: ", ")) "
+                    + "is down as well",
+                hint: "Start it, or name it too if it is lost for good.")
+        }
+        var remains: Remains = [:]
+        let call = RemainsCall(lost: lost, isFinal: isFinal)
+        let finish: Completion<Void> = { completion($0.map { remains }) }
+        forEach(remaining(without: lost)[...], then: finish) { [context] server, done in
+            context.call(server, call) { result in
+                done(result.map { for found in $0.replicas { remains[found.group, default: []].append(found) } })
+            }
+        }
+    }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(RemainsCall.self) { [context, peers] call, _, completion throws(Fault) in
+            let present = context.view.servers.first { call.lost.contains($0.number) && $0.isConnected }
+            if let present {
+                throw Fault(
+                    .invalidArgument,
+                    "server \(present.number) (\(present.name)) is not lost: server \(context.own) is "
+                        + "connected to it")
+            }
+            if call.isFinal { try peers.giveUp(call.lost) }
+            context.ask(.listReplicas) { completion($0.map { RemainsCall.Response(replicas: $0.replicas) }) }
+        }
+        handlers.add(RestoreCall.self) { [context] call, _, completion in
+            context.ask(.restore(call.orders)) { completion($0.map { _ in NoContent() }) }
+        }
+    }
+
+    // MARK: Groups
+
+    /// Makes the newest replica of each group without a majority its only voter.
+    private func restore(
+        _ groups: [GroupID], _ remains: Remains, then completion: @escaping Completion<Void>
+    ) {
+        var orders: [UInt32: [GroupRestoration]] = [:]
+        for group in groups {
+            let survivors = remains[group]?.map(\.survivor) ?? []
+            guard case .restoration(let id) = Survivors.outlook(of: survivors),
+                let source = survivors.first(where: { $0.id == id })
+            else { continue }
+            let known = context.view.leader(of: group)?.term ?? .zero
+            orders[id.server, default: []].append(
+                GroupRestoration(
+                    group: group, lastIndex: source.lastIndex, lastTerm: source.lastTerm,
+                    term: Survivors.nextTerm(after: survivors, known: known),
+                    learners: survivors.map(\.id).filter { $0 != id }))
+        }
+        forEach(orders.sorted { $0.key < $1.key }[...], then: completion) { [context] entry, done in
+            context.log(
+                .warning, "restores groups that have lost their majority",
+                ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
+            context.call(entry.key, RestoreCall(orders: entry.value), then: finishing(done))
+        }
+    }
+
+    private func losses(without lost: Set<UInt32>, _ remains: Remains) -> ClusterLosses {
+        var losses = ClusterLosses(servers: lost.sorted(), controller: nil, partitions: [])
+        if case .restoration(let id) = Survivors.outlook(of: remains[.metadata]?.map(\.survivor) ?? []) {
+            losses.controller = id.server
+        }
+        for topic in context.state.topics {
+            for (number, placement) in topic.placements.enumerated() {
+                let left = remains[GroupID(topic: topic.id, partition: number)] ?? []
+                let source: ReplicaID?
+                var isDamaged = false
+                switch Survivors.outlook(of: left.map(\.survivor)) {
+                case .election: continue
+                case .restoration(let id): source = id
+                case .damage(let id): (source, isDamaged) = (id, true)
+                case .loss: source = nil
+                }
+                losses.partitions.append(
+                    ClusterLosses.Partition(
+                        topic: topic.name, number: number, replicaCount: placement.replicas.count,
+                        remaining: left.map(\.survivor.id.server).sorted(), source: source?.server,
+                        end: left.first { $0.survivor.id == source }?.end.rawValue ?? 0,
+                        isDamaged: isDamaged))
+            }
+        }
+        return losses
+    }
+}

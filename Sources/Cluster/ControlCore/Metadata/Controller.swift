@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import RaftCore
+package import Replication
+
+
+/// Keeps replicas where they belong and the metadata log small, once a second.
+///
+/// ```
+/// every server       ends the moves of the groups that it leads, confirms that deleted files are gone
+/// the controller     chooses moves and its own voters, raises the feature level, writes snapshots
+/// ```
+final class Controller {
+    /// The state that a controller keeps from one round to the next.
+    private struct Tenure {
+        var silence = SilenceClock()
+        var planner = PlacementPlanner()
+        /// When the servers' topic defaults are compared next.
+        var defaultsDue = Int64.min
+    }
+
+    /// The most topics in one confirmation of deletions.
+    private static let confirmationsMax = 10_000
+    /// Milliseconds between two comparisons of the servers' topic defaults.
+    private static let defaultsInterval: Int64 = 5000
+
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let metadata: MetadataLog
+    private let peers: PeerDirectory
+    private let defaults: DefaultsChanges
+    private var tenure = Tenure()
+    private var goal: GroupGoal?
+    private var isKeepingUp = false
+    private var isSettling = false
+
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
+        _ peers: PeerDirectory, _ defaults: DefaultsChanges
+    ) {
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.peers = peers
+        self.defaults = defaults
+    }
+
+    /// Records that groups have the members of their assignments; their reports recur until then.
+    func settle(_ groups: [SettledGroup]) {
+        guard !isSettling else { return }
+        isSettling = true
+        proposals.offer { state in
+            let events = groups.compactMap { settled -> ClusterEvent? in
+                let (id, number) = (settled.group.topic, settled.group.partition)
+                guard let placement = state.placement(of: settled.group),
+                    placement.assignment == settled.assignment, !placement.isSettled
+                else { return nil }
+                return .topic(.settle(id: id, partition: number, assignment: settled.assignment))
+            }
+            return Array(events.prefix(PlacementPlan.movesMax))
+        } then: { _ in
+            self.isSettling = false
+        }
+    }
+
+    /// Begins a round, unless the last one is not over yet.
+    func keepUp() {
+        if !metadata.isControlling {
+            // The next controller cannot know for how long servers were silent, and chooses anew.
+            tenure = Tenure()
+            setGoal(nil)
+        }
+        guard !isKeepingUp else { return }
+        isKeepingUp = true
+        proposals.offer { [self] state throws(Fault) in
+            try confirmDeletions(in: state) + (metadata.isControlling ? control(state) : [])
+        } then: { [self] result in
+            isKeepingUp = false
+            // The next round tries again, and the loss of a controller is named elsewhere.
+            guard case .failure(let fault) = result else { return compact() }
+            context.log(.debug, "the upkeep of the cluster waits", ["reason": "\(fault)"])
+        }
+    }
+
+    /// Confirms that this server has no files of deleted topics any more, so that the state can forget
+    /// them.
+    private func confirmDeletions(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
+        // Format version 1 has no such event, and no snapshots either.
+        guard context.settings.layout.hasPeers || metadata.wantsSnapshot else { return [] }
+        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.own) }
+        guard !waiting.isEmpty else { return [] }
+        let present = Set(try context.directory.partitions().known.map(\.topic))
+        let gone = waiting.map(\.id).filter { !present.contains($0) }.prefix(Self.confirmationsMax)
+        guard !gone.isEmpty else { return [] }
+        do throws(FileError) {
+            // Otherwise a power cut could bring back folders of topics that nobody knows.
+            try context.directory.syncPartitions()
+        } catch {
+            throw Fault(error)
+        }
+        return [.server(.filesAreGone(context.own, of: Array(gone)))]
+    }
+
+    // MARK: As the controller
+
+    private func control(_ state: ClusterState) -> [ClusterEvent] {
+        guard context.settings.layout.hasPeers, state.clusterID != nil else { return [] }
+        let (view, now) = (context.view, context.now.milliseconds)
+        let silent = view.silent
+        tenure.silence.advance(to: now, silent: silent, of: state.servers.count)
+        let lost = tenure.silence.silent(for: context.settings.replaceAfterMilliseconds)
+        // Until they part, a removed server still receives the entry of its removal.
+        if !peers.isParting { chooseVoters(state, silent: silent, lost: lost) }
+        if state.topicDefaults.isEmpty, silent.isEmpty, now >= tenure.defaultsDue {
+            tenure.defaultsDue = now + Self.defaultsInterval
+            defaults.adoptIfAgreed()
+        }
+        // Older releases cannot open a replica that joins its group later.
+        guard state.featureLevel >= ClusterState.movingLevel else { return state.levelRaise }
+        let changes = tenure.planner.changes(
+            of: state, silent: silent, lost: lost, capacities: view.capacities)
+        if !changes.isEmpty {
+            context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])
+        }
+        return state.levelRaise + changes.map { .topic($0) }
+    }
+
+    private func chooseVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
+        let members = ControllerMembers.choose(
+            from: state.loads(silent: silent, capacities: [:]), voters: context.view.controllers,
+            lost: lost)
+        func ids(_ servers: [UInt32]) -> [ReplicaID] {
+            servers.compactMap { number in
+                state.server(number).map { ReplicaID(number, of: $0.store, assignment: 1) }
+            }
+        }
+        setGoal(
+            GroupGoal(
+                members: Configuration(voters: ids(members.voters), learners: ids(members.learners))))
+    }
+
+    private func setGoal(_ wanted: GroupGoal?) {
+        guard wanted != goal else { return }
+        goal = wanted
+        context.command(.setGoal(wanted, of: .metadata))
+    }
+
+    /// Replaces old events by a snapshot of the state, if every server can read one.
+    private func compact() {
+        let state = context.state
+        let isReadable =
+            state.clusterID == nil
+            || context.settings.layout.hasPeers && state.featureLevel >= ClusterState.compactingLevel
+        guard metadata.isControlling, isReadable, context.failure == nil else { return }
+        metadata.deleteBeforeSnapshot()
+        if metadata.wantsSnapshot { metadata.appendSnapshot() }
+    }
+}
+
+extension ClusterState {
+    /// The event that has the cluster use what all its servers know, if it does not yet.
+    var levelRaise: [ClusterEvent] {
+        let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
+        return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []
+    }
+
+    /// The placement of a partition's group; `nil` if there is no such partition.
+    package func placement(of group: GroupID) -> Placement? {
+        guard let placements = topic(id: group.topic)?.placements,
+            placements.indices.contains(Int(group.partition))
+        else { return nil }
+        return placements[Int(group.partition)]
+    }
+}

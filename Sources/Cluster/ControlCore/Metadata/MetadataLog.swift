@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+
+/// The log of changes of the cluster, as this server's replica has it, and the state that follows.
+final class MetadataLog {
+    private let context: ControlContext
+    private var replay: ClusterReplay
+    /// The term in which the replica here leads, and the end of the records committed before.
+    var leadership: (term: Term, end: Offset)?
+    private var logStartOffset = Offset.zero
+    /// The appends without an outcome, or whose records are not applied yet.
+    private var appendCount = 0
+    private var hasFailed = false
+
+    /// The limit of a snapshot in bytes, which leaves some room in its batch.
+    private static let snapshotSizeMax = 60 << 20
+    /// Milliseconds in which a server has applied what its own replica has committed.
+    private static let applyTime: Int64 = 10_000
+
+    init(_ context: ControlContext) {
+        self.context = context
+        replay = ClusterReplay(growthMin: context.settings.metadataSnapshotBytes)
+    }
+
+    /// The offset of the next record to apply.
+    var next: Offset { Offset(replay.next) }
+
+    /// Whether records were missing, so that the state waits for a snapshot.
+    var lacksEvents: Bool { replay.lacksEvents }
+
+    /// Whether this server is the controller, and has applied the events of all earlier ones.
+    var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
+
+    /// Whether changes are appended here.
+    ///
+    /// The only voter need not wait for its election: its replica queues them, or says why it cannot.
+    var appendsHere: Bool {
+        isControlling || leadership == nil && context.view.controllers == [context.own]
+    }
+
+    // MARK: Following
+
+    /// Applies new records up to the first one that cannot be, and publishes the state.
+    ///
+    /// - Returns: The events that have changed the state.
+    func apply(_ snapshot: LogSnapshot) -> (events: [ClusterEvent], failure: Fault?) {
+        logStartOffset = snapshot.logStartOffset
+        guard snapshot.highWatermark > next else { return ([], nil) }
+        var events: [ClusterEvent] = []
+        var failure: Fault?
+        let rebuild = { self.context.outputs.append(.metadata(.rebuildIndex(segment: $0))) }
+        do throws(Fault) {
+            let end = try snapshot.replay(from: next, of: "the metadata log", damagedIndex: rebuild) {
+                record throws(Fault) in
+                let applied = try replay.apply(
+                    key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
+                if let applied, !applied.outcome.isRefused { events.append(applied.event) }
+            }
+            replay.skip(to: end.rawValue)
+        } catch {
+            failure = error
+        }
+        if !events.isEmpty || replay.state.revision != context.state.revision {
+            context.publish(.state(replay.state))
+        }
+        return (events, failure)
+    }
+
+    /// Applies new records like ``apply(_:)``, and logs when that fails or works again.
+    func follow(_ snapshot: LogSnapshot) -> [ClusterEvent] {
+        let (events, failure) = apply(snapshot)
+        if let failure, !hasFailed {
+            context.log(
+                .error, "changes of the cluster cannot be read; trying again each second",
+                ["error": "\(failure)"])
+        } else if failure == nil, hasFailed {
+            context.log(.notice, "following the cluster's changes again")
+        }
+        hasFailed = failure != nil
+        return events
+    }
+
+    /// Continues once all events before an offset are applied.
+    func reach(_ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>) {
+        let fault = Fault(.deadlineExceeded, "server \(context.own) is behind the cluster's changes")
+        context.wait(atMost: milliseconds) { self.next >= end && !self.lacksEvents } then: {
+            completion($0 ? .success(()) : .failure(fault))
+        }
+    }
+
+    // MARK: Appending, as the controller
+
+    /// Appends records in one batch, and continues with the offset after them once they are applied.
+    func append(
+        _ records: [(key: [UInt8]?, value: [UInt8])], then completion: @escaping Completion<Offset>
+    ) {
+        var builder = BatchBuilder()
+        for record in records {
+            builder.append(key: record.key, value: record.value, timestamp: context.now.wall)
+        }
+        let (batch, term) = (builder.finish(), leadership?.term)
+        appendCount += 1
+        let finish: Completion<Offset> = { result in
+            self.appendCount -= 1
+            completion(result)
+        }
+        let applied = step(of: finish) { (end: Offset) in
+            self.reach(end, within: Self.applyTime) { finish($0.map { end }) }
+        }
+        context.commit({ .append(batch, inTerm: term, $0) }, then: applied)
+    }
+
+    // MARK: Snapshots, as the controller
+
+    /// Whether the log has grown enough for a snapshot.
+    var wantsSnapshot: Bool { replay.wantsSnapshot }
+
+    /// Moves the log start to the last snapshot, on all replicas.
+    ///
+    /// After a crash in between, the next controller does so: the log tells it of the snapshot.
+    func deleteBeforeSnapshot() {
+        guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else { return }
+        context.outputs.append(.metadata(.deleteRecords(before: start)))
+    }
+
+    /// Appends a snapshot of the state, unless another record could come before it.
+    func appendSnapshot() {
+        guard appendCount == 0 else { return }
+        guard let snapshot = replay.makeSnapshot(sizeMax: Self.snapshotSizeMax) else {
+            context.log(
+                .warning, "the metadata log keeps growing: its state is too large for a snapshot")
+            return replay.postponeSnapshot()
+        }
+        // The next round of upkeep tries again.
+        append([(snapshot.key, snapshot.value)]) { _ in }
+    }
+}

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import DequeModule
+package import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+
+/// Has events committed: at this server if it is the controller, otherwise by a call to that one.
+///
+/// ```
+/// wait for a controller ─▶ queue ─▶ decide on the state ─▶ append or forward ─▶ applied here
+///                                                             ▲      │
+///                                                             └retry─┘ with the same request id
+/// ```
+///
+/// A server decides one proposal at a time, so each sees the outcome of those before it.
+package final class Proposals {
+    /// Returns the events for the present state, or throws why there are none.
+    typealias Decision = (ClusterState) throws(Fault) -> [ClusterEvent]
+
+    private struct Proposal {
+        var decide: Decision
+        var patience: Int64
+        var completion: Completion<[ClusterOutcome]>
+    }
+
+    /// An event in its stored form, with the id that keeps a repetition from being applied twice.
+    private typealias Change = (event: ClusterEvent, request: ClusterEvent.RequestID)
+
+    /// Milliseconds that a proposal waits for a controller, and then retries.
+    static let patience: Int64 = 10_000
+    /// The first and the longest pause before a retry, unless the controller changes, in milliseconds.
+    private static let pauses: ClosedRange<Int64> = 25...400
+    /// The size of the events of one proposal up to which they share a batch, in bytes.
+    private static let batchSizeMax = 1 << 20
+    package static let noController: Fault = Fault(.notLeader, "the cluster has no controller at the moment")
+
+    private let context: ControlContext
+    private let metadata: MetadataLog
+    private let peers: PeerDirectory
+    private var queue: Deque<Proposal> = []
+    private var isBusy = false
+
+    init(_ context: ControlContext, _ metadata: MetadataLog, _ peers: PeerDirectory) {
+        self.context = context
+        self.metadata = metadata
+        self.peers = peers
+    }
+
+    /// Whether a proposal can be appended here or forwarded.
+    var hasController: Bool { metadata.appendsHere || otherController != nil }
+
+    private var otherController: UInt32? {
+        context.view.controller.flatMap { $0 == context.own ? nil : $0 }
+    }
+
+    // MARK: Proposing
+
+    /// Has the events of a decision committed and applied here.
+    ///
+    /// Fails with the first refusal, or with the reason why the outcome is unknown.
+    package func submit(
+        _ decide: @escaping (ClusterState) throws(Fault) -> [ClusterEvent],
+        then completion: @escaping Completion<[ClusterOutcome]>
+    ) {
+        let checked = step(of: completion) { (outcomes: [ClusterOutcome]) throws(Fault) in
+            for case .refused(let fault) in outcomes { throw fault }
+            completion(.success(outcomes))
+        }
+        awaitController(
+            then: step(of: completion) {
+                self.queue.append(
+                    Proposal(decide: decide, patience: Self.patience, completion: checked))
+            })
+    }
+
+    /// Like ``submit(_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
+    func offer(_ decide: @escaping Decision, then completion: @escaping Completion<[ClusterOutcome]>) {
+        guard hasController else { return completion(.failure(Self.noController)) }
+        queue.append(Proposal(decide: decide, patience: 0, completion: completion))
+    }
+
+    func awaitController(then completion: @escaping Completion<Void>) {
+        context.wait(atMost: Self.patience) { self.hasController || self.context.failure != nil } then: {
+            completion($0 ? .success(()) : .failure(Self.noController))
+        }
+    }
+
+    /// Decides the next proposal, if none is under way; returns whether there was one.
+    func beginNext() -> Bool {
+        guard !isBusy, let proposal = queue.popFirst() else { return false }
+        isBusy = true
+        let finish: Completion<[ClusterOutcome]> = { result in
+            self.isBusy = false
+            proposal.completion(result)
+        }
+        // Without a controller, each proposal in the queue would hold up the others as long.
+        guard hasController || context.failure != nil else {
+            finish(.failure(Self.noController))
+            return true
+        }
+        do throws(Fault) {
+            try commit(proposal.decide(context.state), patience: proposal.patience, then: finish)
+        } catch {
+            finish(.failure(error))
+        }
+        return true
+    }
+
+    /// Drops the queued proposals.
+    func abandon() { queue = [] }
+
+    private func commit(
+        _ events: [ClusterEvent], patience: Int64, then completion: @escaping Completion<[ClusterOutcome]>
+    ) throws(Fault) {
+        let layout = context.settings.layout
+        var pairs: [(event: ClusterEvent, stored: Change)] = []
+        for event in events {
+            guard let stored = try layout.stored(event, in: context.state) else { continue }
+            pairs.append((event, (stored, ClusterEvent.RequestID(rawValue: context.random128()))))
+        }
+        let deadline = context.now.milliseconds + patience
+        let translated = step(of: completion) { (outcomes: [ClusterOutcome]) in
+            completion(
+                .success(
+                    zip(pairs, outcomes).map { layout.outcome(of: $0.event, stored: $0.stored.event, $1) }
+                ))
+        }
+        insist(pairs.map(\.stored)[...], after: [], until: deadline, then: translated)
+    }
+
+    /// Repeats attempts until all changes have an outcome, or the time is over.
+    private func insist(
+        _ changes: ArraySlice<Change>, after earlier: [ClusterOutcome], until deadline: Int64,
+        pause: Int64 = Proposals.pauses.lowerBound,
+        then completion: @escaping Completion<[ClusterOutcome]>
+    ) {
+        guard !changes.isEmpty else { return completion(.success(earlier)) }
+        let route = (context.view.leader(of: .metadata), metadata.appendsHere)
+        attempt(changes) { [self] result in
+            switch result {
+            case .success(let outcomes):
+                insist(
+                    changes.dropFirst(outcomes.count), after: earlier + outcomes, until: deadline,
+                    then: completion)
+            case .failure(let fault) where fault.isPassing && context.now.milliseconds < deadline:
+                context.wait(atMost: pause) { [self] in
+                    hasController && route != (context.view.leader(of: .metadata), metadata.appendsHere)
+                } then: { [self] _ in
+                    insist(
+                        changes, after: earlier, until: deadline,
+                        pause: min(2 * pause, Self.pauses.upperBound), then: completion)
+                }
+            case .failure(let fault): completion(.failure(fault))
+            }
+        }
+    }
+
+    /// Commits the first of the changes, or more; continues with their outcomes.
+    private func attempt(
+        _ changes: ArraySlice<Change>, then completion: @escaping Completion<[ClusterOutcome]>
+    ) {
+        guard let first = changes.first else { preconditionFailure("an attempt without a change") }
+        do throws(Fault) {
+            if let failure = context.failure { throw failure }
+            guard hasController else { throw Self.noController }
+            for change in changes { try peers.noteRecording(of: change.event) }
+            if !metadata.appendsHere, let controller = otherController {
+                return forward(first, to: controller) { completion($0.map { [$0] }) }
+            }
+            let isSmall = changes.reduce(0) { $0 + $1.event.encoded.count } <= Self.batchSizeMax
+            try append(isSmall ? Array(changes) : [first]) { completion($0.map(\.outcomes)) }
+        } catch {
+            completion(.failure(error))
+        }
+    }
+
+    private func forward(
+        _ change: Change, to controller: UInt32, then completion: @escaping Completion<ClusterOutcome>
+    ) {
+        var response: Result<ChangeCall.Response, Fault>?
+        context.call(controller, ChangeCall(request: change.request, event: change.event)) {
+            response = $0
+        }
+        let applied = step(of: completion) { (response: ChangeCall.Response) in
+            self.metadata.reach(response.end, within: Self.patience) {
+                completion($0.map { response.outcome })
+            }
+        }
+        // The next controller gives the outcome, even if this one has committed the change.
+        context.wait(atMost: Self.patience) {
+            response != nil || self.context.view.controller != controller
+        } then: { _ in
+            applied(response ?? .failure(Self.noController))
+        }
+    }
+
+    /// Commits changes as the controller.
+    private func append(
+        _ changes: [Change],
+        then completion: @escaping Completion<(outcomes: [ClusterOutcome], end: Offset)>
+    ) throws(Fault) {
+        for change in changes { try Admission.checkTakeover(change.event, in: context) }
+        // Servers that were given up are removed before anything else changes.
+        let partings = context.state.partings(from: peers.lost)
+        metadata.append(
+            partings.map { (nil, $0.encoded) } + changes.map { ($0.request.bytes, $0.event.encoded) },
+            then: step(of: completion) { end throws(Fault) in
+                let outcomes = changes.map(\.request).compactMap(self.context.state.outcome)
+                guard outcomes.count == changes.count else {
+                    throw Fault(.notLeader, "the outcome of a change is not known yet")
+                }
+                completion(.success((outcomes, end)))
+            })
+    }
+
+    // MARK: Reading
+
+    /// Continues once this server has applied every change that was acknowledged before the call.
+    ///
+    /// Writes nothing, so it works on a full disk.
+    package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
+        context.call(context.view.controller ?? context.own, CommittedCall()) { [self] result in
+            switch result {
+            case .success(let end): metadata.reach(end, within: Self.patience / 2, then: completion)
+            case .failure(let fault) where fault.code == .invalidArgument:
+                // The controller runs an earlier release. A change without effect is ordered as well.
+                submit({ _ in [.producerIDsReserved(upTo: 0)] }, then: finishing(completion))
+            case .failure(let fault): completion(.failure(fault))
+            }
+        }
+    }
+
+    /// Continues once the changes until now act on the replicas here, and on those of the other
+    /// servers; waits a second at most for these.
+    ///
+    /// A client may create a topic at one server and use it at another at once.
+    package func awaitEffect(then completion: @escaping Completion<Void>) {
+        let call = FollowCall(end: metadata.next)
+        context.ask(
+            .flush,
+            then: step(of: completion) { [context] _ in
+                context.gather(call, from: context.view.reachable, atMost: 1000) { _ in
+                    completion(.success(()))
+                }
+            })
+    }
+
+    // MARK: Calls of other servers
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(ChangeCall.self) { [self] call, caller, completion throws(Fault) in
+            // Only the controller commits changes for others, so no two servers wait for each other.
+            // It has applied the start that the caller's data may lack.
+            guard metadata.appendsHere else {
+                throw Fault(.notLeader, "server \(context.own) is not the controller")
+            }
+            if let fault = context.failure ?? caller.dismissal() { throw fault }
+            try append([(call.event, call.request)]) { result in
+                completion(result.map { ChangeCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
+            }
+        }
+        handlers.add(CommittedCall.self) { [context] _, _, completion in
+            context.commit(MetadataCommand.confirm, then: completion)
+        }
+        handlers.add(FollowCall.self) { [context, metadata] call, _, completion in
+            metadata.reach(
+                call.end, within: 30_000,
+                then: step(of: completion) {
+                    context.ask(.flush) { completion($0.map { _ in NoContent() }) }
+                })
+        }
+    }
+}
+
+extension Fault {
+    /// Whether a change may succeed a moment later.
+    fileprivate var isPassing: Bool {
+        switch code {
+        case .notLeader, .unreachable, .deadlineExceeded: true
+        default: false
+        }
+    }
+}

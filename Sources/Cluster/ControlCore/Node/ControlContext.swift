@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+
+/// The things that all parts of a control plane share: time, randomness, the view and the outputs.
+///
+/// An operation of several steps continues in callbacks. They run synchronously, from an input or at
+/// the end of a turn, in an order that depends on the inputs alone.
+final class ControlContext {
+    private struct Wait {
+        var deadline: Int64
+        var condition: () -> Bool
+        var resume: (Bool) -> Void
+    }
+
+    let settings: ControlSettings
+    let directory: DataDirectory
+    var now: NodeTime
+    var random: SplitMix64
+    private(set) var view: ClusterView
+    var outputs: [ControlOutput] = []
+    /// The fault for all changes until a restart.
+    var failure: Fault?
+
+    private var waits: [Wait] = []
+    private var ticketCount: UInt64 = 0
+    private var calls: [Ticket: Completion<[UInt8]>] = [:]
+    private var requests: [Ticket: Completion<HostResponse>] = [:]
+    private var commits: [Ticket: Completion<Offset>] = [:]
+
+    init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
+        self.settings = settings
+        self.directory = directory
+        self.now = now
+        random = SplitMix64(seed: seed)
+        view = ClusterView(own: settings.identity.server, at: now.milliseconds)
+    }
+
+    /// This server's number.
+    var own: UInt32 { view.own }
+    /// The cluster's state, as far as this server has applied it.
+    var state: ClusterState { view.state }
+
+    /// The topic defaults that act on this server.
+    var topicDefaults: TopicDefaults { TopicDefaults(of: state, configured: settings.topicDefaults) }
+
+    /// Applies a change that the owner has observed.
+    func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
+
+    /// Changes the view, and has the owner change its copy.
+    func publish(_ change: ViewChange) {
+        observe(change)
+        outputs.append(.view(change))
+    }
+
+    func command(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
+
+    func log(
+        _ level: ControlNotice.Level, _ message: String, _ fields: KeyValuePairs<String, String> = [:]
+    ) {
+        outputs.append(.log(ControlNotice(level: level, message: message, fields: fields)))
+    }
+
+    func random128() -> UInt128 { UInt128(random.next()) << 64 | UInt128(random.next()) }
+
+    // MARK: Waiting
+
+    /// Continues once a condition holds, at once if it does, or after a time.
+    ///
+    /// - Parameter resume: Gets whether the condition holds.
+    func wait(
+        atMost milliseconds: Int64, until condition: @escaping () -> Bool,
+        then resume: @escaping (Bool) -> Void
+    ) {
+        guard !condition() else { return resume(true) }
+        waits.append(
+            Wait(deadline: now.milliseconds + milliseconds, condition: condition, resume: resume))
+    }
+
+    /// The time at which the first wait ends.
+    var nextDeadline: Int64? { waits.lazy.map(\.deadline).min() }
+
+    /// Resumes the waits that are over; returns whether there were any.
+    func resumeWaits() -> Bool {
+        let present = waits
+        waits = []
+        var kept: [Wait] = []
+        for wait in present {
+            let holds = wait.condition()
+            if holds || now.milliseconds >= wait.deadline {
+                wait.resume(holds)
+            } else {
+                kept.append(wait)
+            }
+        }
+        waits = kept + waits
+        return kept.count < present.count
+    }
+
+    /// Drops all callbacks.
+    func abandon() { (waits, calls, requests, commits) = ([], [:], [:], [:]) }
+
+    // MARK: Tickets
+
+    func newTicket() -> Ticket {
+        ticketCount += 1
+        return Ticket(number: ticketCount)
+    }
+
+    /// Calls a server, which may be this one.
+    func call<Call: PeerCall>(
+        _ server: UInt32, _ call: Call, timeout: Duration = Call.timeout,
+        then completion: @escaping Completion<Call.Response>
+    ) {
+        let ticket = newTicket()
+        calls[ticket] = { result in
+            completion(Result { () throws(Fault) in try Call.response(result.get(), of: server) })
+        }
+        outputs.append(.call(server, Call.kind, call.encoded, timeout: timeout, ticket))
+    }
+
+    /// Calls several servers, and continues with the responses that come within a time.
+    func gather<Call: PeerCall>(
+        _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
+        then resume: @escaping ([UInt32: Call.Response]) -> Void
+    ) {
+        var responses: [UInt32: Call.Response] = [:]
+        var openCount = servers.count
+        for server in servers {
+            self.call(server, call, timeout: .milliseconds(milliseconds)) { result in
+                openCount -= 1
+                if case .success(let response) = result { responses[server] = response }
+            }
+        }
+        wait(atMost: milliseconds) { openCount == 0 } then: { _ in resume(responses) }
+    }
+
+    /// Asks this server's replicas.
+    func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
+        let ticket = newTicket()
+        requests[ticket] = completion
+        outputs.append(.ask(request, ticket))
+    }
+
+    /// Gives the replica of the metadata log a command that ends with an offset.
+    func commit(_ command: (Ticket) -> MetadataCommand, then completion: @escaping Completion<Offset>) {
+        let ticket = newTicket()
+        commits[ticket] = completion
+        outputs.append(.metadata(command(ticket)))
+    }
+
+    /// Runs the callback of a ticket.
+    func complete(_ input: ControlInput) {
+        switch input {
+        case .called(let ticket, let result): calls.removeValue(forKey: ticket)?(result)
+        case .responded(let ticket, let result): requests.removeValue(forKey: ticket)?(result)
+        case .committed(let ticket, let result): commits.removeValue(forKey: ticket)?(result)
+        case .observed: preconditionFailure("an observation has no ticket")
+        }
+    }
+}
+
+/// The callback of a step: passes a failure to `completion`, and a value to the next step.
+///
+/// An error of the next step goes to `completion` as well.
+func step<Value, Final>(
+    of completion: @escaping Completion<Final>, _ next: @escaping (Value) throws(Fault) -> Void
+) -> Completion<Value> {
+    { result in
+        do throws(Fault) {
+            try next(result.get())
+        } catch {
+            completion(.failure(error))
+        }
+    }
+}
+
+/// The callback of a last step, whose value is of no interest.
+func finishing<Value>(_ completion: @escaping Completion<Void>) -> Completion<Value> {
+    { completion($0.map { _ in }) }
+}
+
+/// Runs an operation for each element in turn, and stops at the first failure.
+func forEach<Element>(
+    _ elements: ArraySlice<Element>, then completion: @escaping Completion<Void>,
+    run operation: @escaping (Element, @escaping Completion<Void>) -> Void
+) {
+    guard let first = elements.first else { return completion(.success(())) }
+    operation(
+        first,
+        step(of: completion) { _ in
+            forEach(elements.dropFirst(), then: completion, run: operation)
+        })
+}

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+package import CommitLog
+package import Faults
+package import HostCore
+package import Records
+package import Replication
+
+
+/// The control plane of one server.
+///
+/// ```
+///                        ┌───────── ControlNode ─────────┐
+///  requests, peer calls ─▶│ proposals, controller,        │──▶ appends to the metadata log
+///  committed events ─────▶│ reconciler, admission,        │──▶ commands to replicas, catalog updates
+///  connections, reports ─▶│ recovery                      │──▶ peer calls and notes, replies
+///                        └───────────────────────────────┘
+/// ```
+///
+/// The node decides; its owner does the I/O, except for the small files of the data directory. The
+/// owner repeats three steps, a turn: set ``now`` and call ``follow(_:)``, pass inputs and requests,
+/// and perform the outputs of ``endTurn()`` in order. It never waits for another server.
+package final class ControlNode {
+    package let topics: TopicChanges
+    package let defaults: DefaultsChanges
+    package let servers: ServerChanges
+    package let leaders: LeaderChanges
+    package let entry: ClusterEntry
+    package let recovery: MajorityRecovery
+    package let producerIDs: ProducerIDs
+    package let proposals: Proposals
+
+    private let context: ControlContext
+    private let metadata: MetadataLog
+    private let peers: PeerDirectory
+    private let gate: FeatureGate
+    private let reconciler: ReplicaReconciler
+    private let controller: Controller
+    private let retention: RetentionGate
+    private let announcer: Announcer
+    private let relay: LeaderRelay
+    private var handlers = PeerHandlers()
+
+    /// Fails each request that has no reply yet.
+    private var open: [UInt64: (Fault) -> Void] = [:]
+    private var stopFault: Fault?
+    private var nextUpkeep: Int64
+
+    /// Limit of requests without a reply.
+    private static let requestsMax = 10_000
+    /// Milliseconds between two rounds of upkeep.
+    private static let upkeepInterval: Int64 = 1000
+
+    /// Applies the metadata log as far as it is known to be committed.
+    ///
+    /// The outputs of the first turn open the server's replicas.
+    ///
+    /// - Throws: The errors of the data directory, and of an event that cannot be applied.
+    package init(
+        _ settings: ControlSettings, directory: DataDirectory, metadata snapshot: LogSnapshot,
+        now: NodeTime, seed: UInt64
+    ) throws(Fault) {
+        context = ControlContext(settings, directory: directory, now: now, seed: seed)
+        metadata = MetadataLog(context)
+        gate = try FeatureGate(context)
+        peers = try PeerDirectory(context)
+        proposals = Proposals(context, metadata, peers)
+        reconciler = ReplicaReconciler(context)
+        topics = TopicChanges(context, proposals, gate)
+        defaults = DefaultsChanges(context, proposals, metadata)
+        servers = ServerChanges(context, proposals)
+        leaders = LeaderChanges(context)
+        controller = Controller(context, proposals, metadata, peers, defaults)
+        entry = ClusterEntry(context, proposals)
+        recovery = MajorityRecovery(context, proposals, metadata, peers)
+        producerIDs = ProducerIDs(context, proposals)
+        retention = RetentionGate(context, proposals)
+        announcer = Announcer(context)
+        relay = LeaderRelay(context, metadata)
+        nextUpkeep = now.milliseconds
+
+        proposals.register(in: &handlers)
+        defaults.register(in: &handlers)
+        leaders.register(in: &handlers)
+        recovery.register(in: &handlers)
+        relay.register(in: &handlers)
+        Admission(context, proposals).register(in: &handlers)
+
+        if let failure = metadata.apply(snapshot).failure { throw failure }
+        gate.follow()
+        peers.connect()
+        try reconciler.start()
+    }
+
+    /// The time of the present turn.
+    package var now: NodeTime {
+        get { context.now }
+        set { context.now = newValue }
+    }
+
+    /// The server's knowledge of its cluster.
+    package var view: ClusterView { context.view }
+
+    /// The offset of the next record of the metadata log to apply.
+    package var nextOffset: Offset { metadata.next }
+
+    /// Whether the server has no other servers, which could know that its data is outdated.
+    package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
+
+    /// The milliseconds after ``now`` until the next turn is due, if nothing happens before.
+    package var idleMilliseconds: Int64 {
+        max(0, min(nextUpkeep, context.nextDeadline ?? .max) - now.milliseconds)
+    }
+
+    // MARK: Inputs
+
+    /// Applies the events that were committed since the last call, and derives their effects.
+    ///
+    /// After an error, which may pass, each call tries again.
+    package func follow(_ snapshot: LogSnapshot) {
+        guard stopFault == nil else { return }
+        let events = metadata.follow(snapshot)
+        guard !events.isEmpty else { return }
+        gate.follow()
+        if peers.follow(events) { nextUpkeep = now.milliseconds }
+        reconciler.follow(events)
+    }
+
+    package func receive(_ input: ControlInput) {
+        guard stopFault == nil else { return }
+        guard case .observed(let change) = input else { return context.complete(input) }
+        announcer.announce(change)
+        context.observe(change)
+        guard case .report(let report) = change else { return }
+        switch report {
+        case .controlling(let leadership): metadata.leadership = leadership
+        case .settled(let groups): controller.settle(groups)
+        case .expired(let records): retention.submit(records)
+        case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
+        case .failed(let fault): context.failure = fault
+        case .leader, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity: break
+        }
+    }
+
+    /// Begins an operation of one of the node's parts.
+    ///
+    /// - Parameter reply: Run by a ``ControlOutput/reply(_:)``, once.
+    package func request<Value>(
+        _ operation: (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
+        reply: @escaping Completion<Value>
+    ) {
+        let number = context.newTicket().number
+        let finish: Completion<Value> = { [unowned self] result in
+            guard open.removeValue(forKey: number) != nil else { return }
+            context.outputs.append(.reply { reply(result) })
+        }
+        open[number] = { finish(.failure($0)) }
+        do throws(Fault) {
+            if let stopFault { throw stopFault }
+            guard open.count <= Self.requestsMax else {
+                throw Fault(.overloaded, "\(Self.requestsMax) administrative requests are waiting")
+            }
+            try operation(self, finish)
+        } catch {
+            finish(.failure(error))
+        }
+    }
+
+    /// Answers a call of a server; an unknown kind is refused with ``Faults/ErrorCode/invalidArgument``.
+    package func answer(
+        kind: UInt16, payload: [UInt8], from caller: PeerCaller,
+        reply: @escaping Completion<[UInt8]>
+    ) {
+        request({ $0.handlers.answer(kind, payload, from: caller, then: $1) }, reply: reply)
+    }
+
+    /// Lets the group log get other members, once it has the facts of the former standalone server.
+    package func releaseGroupLog() { reconciler.releaseGroupLog() }
+
+    /// Fails all requests, and ignores further inputs.
+    package func stop(because fault: Fault) {
+        stopFault = fault
+        for number in open.keys.sorted() { open[number]?(fault) }
+        context.abandon()
+        proposals.abandon()
+    }
+
+    // MARK: Turns
+
+    /// Runs due timers and ends the turn.
+    ///
+    /// - Returns: The actions for the owner, to be performed in this order.
+    package func endTurn() -> [ControlOutput] {
+        if stopFault == nil {
+            if now.milliseconds >= nextUpkeep { keepUp() }
+            // Each pass ends a wait or begins a proposal, and only inputs lead to further ones.
+            while context.resumeWaits() || proposals.beginNext() {}
+            announcer.updatePolicy()
+        }
+        return takeOutputs()
+    }
+
+    /// Returns the actions so far, without ending the turn.
+    package func takeOutputs() -> [ControlOutput] {
+        defer { context.outputs = [] }
+        return context.outputs
+    }
+
+    private func keepUp() {
+        nextUpkeep = now.milliseconds + Self.upkeepInterval
+        gate.follow()
+        peers.keepUp()
+        announcer.keepUp()
+        relay.keepUp()
+        controller.keepUp()
+    }
+}

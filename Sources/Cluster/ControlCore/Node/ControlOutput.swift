@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Faults
+package import HostCore
+package import Records
+
+
+/// An action that the owner of a ``ControlNode`` performs, in the given order.
+package enum ControlOutput {
+    /// Apply a change to the copy of the view that other threads read.
+    case view(ViewChange)
+    /// Remove topics from the catalog, and their offsets from the consumer groups.
+    case topicsDeleted([ClusterState.Topic])
+    case replicas(ReplicaCommand)
+    /// Show topics in the catalog; their replicas here are open.
+    case topicsChanged([AppliedTopic])
+    /// Ask the replicas, then pass ``ControlInput/responded(_:_:)``.
+    case ask(HostRequest, Ticket)
+    case metadata(MetadataCommand)
+    /// Call a server, which may be this one, then pass ``ControlInput/called(_:_:)``.
+    case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, Ticket)
+    /// Send a one-way message.
+    case tell([UInt32], PeerNote)
+    /// Connect to these servers and refuse the lost ones; other numbers up to `lastServer` were removed.
+    case peers([PeerServer], lost: Set<UInt32>, lastServer: UInt32)
+    /// The store's membership was rewritten.
+    case membership(StoreMembership)
+    case log(ControlNotice)
+    /// Run the callback of a request; its effects on this server are in place.
+    case reply(() -> Void)
+}
+
+/// A command to this server's replica of the metadata log.
+package enum MetadataCommand {
+    /// Append a batch as the leader, then pass ``ControlInput/committed(_:_:)`` with the offset after
+    /// it.
+    ///
+    /// - Parameter term: The only term in which it may be appended; `nil` for any.
+    case append(BatchBuffer, inTerm: Term?, Ticket)
+    /// Confirm the leadership, then pass ``ControlInput/committed(_:_:)`` with the high watermark.
+    case confirm(Ticket)
+    /// Raise the log start offset; a failure is ignored.
+    case deleteRecords(before: Offset)
+    case rebuildIndex(segment: Offset)
+}
+
+/// An input of a ``ControlNode``. The owner answers each ticket once.
+package enum ControlInput: Sendable {
+    /// A connection, a note of another server or a report of the replicas; the owner has applied it to
+    /// its own copy of the view.
+    case observed(ViewChange)
+    case called(Ticket, Result<[UInt8], Fault>)
+    case responded(Ticket, Result<HostResponse, Fault>)
+    case committed(Ticket, Result<Offset, Fault>)
+}
+
+/// Pairs an output with the input that answers it.
+package struct Ticket: Hashable, Sendable {
+    let number: UInt64
+}
+
+/// A topic as it acts on this server.
+package struct AppliedTopic: Sendable {
+    package var topic: ClusterState.Topic
+    package var settings: EffectiveSettings
+}
+
+/// A line for the server's log.
+package struct ControlNotice: Sendable {
+    package enum Level: Sendable { case debug, notice, warning, error }
+
+    package var level: Level
+    package var message: String
+    package var fields: KeyValuePairs<String, String>
+}
+
+/// Gets the result of an operation, once.
+package typealias Completion<Value> = (Result<Value, Fault>) -> Void

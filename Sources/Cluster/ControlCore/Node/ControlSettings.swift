@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import HostCore
+
+
+/// The settings of a control plane.
+package struct ControlSettings: Sendable {
+    /// `node.id`.
+    package var name: String
+    package var identity: NodeIdentity
+    package var layout: StoreLayout
+    /// The topic defaults of the server's configuration.
+    package var topicDefaults = TopicDefaults()
+    /// Upper limit of a topic's `max.message.bytes`.
+    package var messageBytesLimit = 64 << 20
+    /// Milliseconds after which the replicas of a silent server are replaced.
+    package var replaceAfterMilliseconds: Int64 = 600_000
+    /// Least growth of the metadata log, in bytes, before a new snapshot of its state.
+    package var metadataSnapshotBytes = 1 << 20
+    /// The feature level above which this server does not let its cluster rise.
+    package var featureLevelMax = UInt16.max
+    /// Whether a new data directory begins with enforced access rules.
+    package var enforcesAccessIfNew = false
+    /// Whether the group log keeps its members until ``ControlNode/releaseGroupLog()``.
+    package var holdsGroupLog = false
+
+    package init(name: String, identity: NodeIdentity, layout: StoreLayout) {
+        self.name = name
+        self.identity = identity
+        self.layout = layout
+    }
+}

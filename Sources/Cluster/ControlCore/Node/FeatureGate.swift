@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+
+
+/// Decides whether this server may originate the formats of a feature level.
+///
+/// Invariant: `store.id` names a level before the server originates one of its formats, so that an
+/// older release refuses the directory. Decoders are never gated: a follower may learn the level late.
+final class FeatureGate {
+    private let context: ControlContext
+    /// The level in `store.id`.
+    private var marked: UInt16
+    private var hasReportedFailure = false
+
+    init(_ context: ControlContext) throws(Fault) {
+        self.context = context
+        marked = try context.directory.readFeatureLevel()
+    }
+
+    /// The highest level that features may require: the cluster's, or any without a cluster.
+    var level: UInt16 {
+        context.settings.layout.hasPeers
+            ? context.state.featureLevel
+            : min(ClusterState.knownLevel, max(marked, context.settings.featureLevelMax))
+    }
+
+    /// Marks the directory with the cluster's level; the next call retries after a failure.
+    func follow() {
+        do throws(Fault) {
+            try mark(context.state.featureLevel)
+        } catch {
+            guard !hasReportedFailure else { return }
+            hasReportedFailure = true
+            context.log(
+                .error, "the feature level cannot be recorded in store.id; trying again each second",
+                ["error": "\(error)"])
+        }
+    }
+
+    /// Marks the directory before a format is used; a standalone server does so only then.
+    func mark(_ level: UInt16) throws(Fault) {
+        guard level > marked else { return }
+        try context.directory.write(featureLevel: level)
+        (marked, hasReportedFailure) = (level, false)
+    }
+}

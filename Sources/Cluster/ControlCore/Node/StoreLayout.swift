@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+
+
+/// The differences between what a standalone server and a member of a cluster store.
+///
+/// Both make the same decisions. A standalone server writes the events of format version 1, which
+/// name no servers.
+package enum StoreLayout: Sendable {
+    case standalone
+    case clustered
+
+    /// Whether there are, or can be, other servers.
+    package var hasPeers: Bool { self == .clustered }
+
+    /// The form in which an event is stored; `nil` if it need not be.
+    func stored(_ event: ClusterEvent, in state: ClusterState) throws(Fault) -> ClusterEvent? {
+        guard self == .standalone else { return event }
+        switch event {
+        case .topic(.create(let id, let name, let partitions, let settings)):
+            return .topicCreated(
+                id: id, name: name, partitionCount: partitions.count, settings: settings)
+        case .topic(.addPartitions(let id, let first, let partitions)):
+            return .partitionsAdded(id: id, partitionCount: Int(first) + partitions.count)
+        case .topic(.configure(let id, let changes, let reset)):
+            let before = state.topic(id: id)?.overrides ?? []
+            let after = try before.changed(set: changes, reset: reset)
+            return after == before ? nil : .topicConfigured(id: id, settings: after)
+        case .server(.takeProducerIDs(_, let count)):
+            let (end, isOver) = state.producerIDsEnd.addingReportingOverflow(Int64(count))
+            guard !isOver else { throw Fault(.internalError, "all producer ids are given out") }
+            return .producerIDsReserved(upTo: end)
+        default: return event
+        }
+    }
+
+    /// The outcome of an event, given that of its stored form.
+    func outcome(
+        of event: ClusterEvent, stored: ClusterEvent, _ outcome: ClusterOutcome
+    ) -> ClusterOutcome {
+        guard case .server(.takeProducerIDs(_, let count)) = event,
+            case .producerIDsReserved(let end) = stored, !outcome.isRefused
+        else { return outcome }
+        return .producerIDs((end - Int64(count))..<end)
+    }
+
+    /// Throws unless the server has a cluster.
+    func requireCluster() throws(Fault) {
+        guard self == .standalone else { return }
+        throw Fault(
+            .invalidArgument, "this server has no cluster",
+            hint: "Set listen.peers.address to found one.")
+    }
+}

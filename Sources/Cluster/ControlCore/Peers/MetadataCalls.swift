@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Bytes
+package import ClusterCore
+package import Records
+
+
+/// Asks the controller to commit an event: the request id, then the event.
+package struct ChangeCall: PeerCall {
+    /// The offset after the event as an i64, then its outcome.
+    package struct Response: PeerPayload {
+        var end: Offset
+        var outcome: ClusterOutcome
+    }
+
+    package static let kind = PeerCallKind.change
+    package static let timeout = Duration.seconds(5)
+
+    var request: ClusterEvent.RequestID
+    var event: ClusterEvent
+}
+
+extension ChangeCall {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        request = ClusterEvent.RequestID(rawValue: try reader.integer())
+        event = try required(ClusterEvent(reader.rest()))
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes += request.bytes + event.encoded }
+}
+
+extension ChangeCall.Response {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        end = try Offset(&reader)
+        outcome = try required(ClusterOutcome(reader.rest()))
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        end.append(to: &bytes)
+        bytes += outcome.encoded
+    }
+}
+
+/// Asks a server to answer once the events before an offset act on its replicas: an i64.
+package struct FollowCall: PeerCall {
+    package static let kind = PeerCallKind.follow
+    package static let timeout = Duration.seconds(30)
+
+    var end: Offset
+}
+
+extension FollowCall {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { end = try Offset(&reader) }
+
+    package func append(to bytes: inout [UInt8]) { end.append(to: &bytes) }
+}
+
+/// Asks the controller to confirm its role, and for the offset after all committed events.
+package struct CommittedCall: PeerCall, EmptyPayload {
+    package typealias Response = Offset
+
+    package static let kind = PeerCallKind.committed
+    package static let timeout = Duration.seconds(5)
+
+    package init() {}
+}
+
+/// Asks the controller to change the topic defaults: a `configure` event with the topic id 0.
+///
+/// The response is an offset after the change.
+package struct DefaultsCall: PeerCall {
+    package typealias Response = Offset
+
+    package static let kind = PeerCallKind.defaults
+    package static let timeout = Duration.seconds(10)
+
+    var set: [TopicOverride]
+    var reset: [String]
+}
+
+extension DefaultsCall {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        guard case .topic(.configure(_, let set, let reset))? = ClusterEvent(reader.rest()) else {
+            throw ByteReader.Malformed()
+        }
+        self.init(set: set, reset: reset)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        let id = TopicID(high: 0, low: 0)
+        bytes += ClusterEvent.topic(.configure(id: id, set: set, reset: reset)).encoded
+    }
+}
+
+/// Asks a member to admit a store: the u32 size of an `admit` event, that event, and a `start` event.
+package struct AdmitCall: PeerCall {
+    /// The cluster's state, in which the store has its number, as a snapshot event.
+    package struct Response: PeerPayload {
+        package var state: ClusterState
+    }
+
+    package static let kind = PeerCallKind.admit
+    /// Longer than the asked server waits for the controller.
+    package static let timeout = Duration.seconds(15)
+
+    var store: StoreID
+    var name: String
+    var start: ServerStart
+
+    package init(store: StoreID, name: String, start: ServerStart) {
+        self.store = store
+        self.name = name
+        self.start = start
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let admission = try reader.fixed(Int(try reader.integer(UInt32.self)))
+        guard case .server(.admit(let store, let name, _))? = ClusterEvent(admission),
+            case .server(.start(_, let start))? = ClusterEvent(reader.rest())
+        else { throw ByteReader.Malformed() }
+        self.init(store: store, name: name, start: start)
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        let admission = ClusterEvent.server(.admit(store: store, name: name, silent: nil)).encoded
+        bytes.appendBigEndian(UInt32(admission.count))
+        bytes += admission + ClusterEvent.server(.start(0, start)).encoded
+    }
+}
+
+extension AdmitCall.Response {
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        guard case .state(let state)? = ClusterEvent(reader.rest()) else {
+            throw ByteReader.Malformed()
+        }
+        self.state = state
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes += ClusterEvent.state(state).encoded }
+}
+
+/// Asks a server for its report on itself.
+package struct ReportCall: PeerCall, EmptyPayload {
+    package struct Response: PeerPayload {
+        package var report: ServerReport
+
+        package init(_ report: ServerReport) { self.report = report }
+
+        package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+            report = try required(ServerReport(reader.rest()))
+        }
+
+        package func append(to bytes: inout [UInt8]) { bytes += report.encoded }
+    }
+
+    package static let kind = PeerCallKind.report
+    /// Operators wait for the reports.
+    package static let timeout = Duration.milliseconds(900)
+
+    package init() {}
+}
+
+extension Offset: PeerPayload {
+    /// Reads an i64 that is not negative.
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let value = try reader.integer(Int64.self)
+        guard value >= 0 else { throw ByteReader.Malformed() }
+        self.init(value)
+    }
+
+    package func append(to bytes: inout [UInt8]) { bytes.appendBigEndian(rawValue) }
+}
+
+/// The value that a failable decoder has returned.
+package func required<Value>(_ value: Value?) throws(ByteReader.Malformed) -> Value {
+    guard let value else { throw ByteReader.Malformed() }
+    return value
+}

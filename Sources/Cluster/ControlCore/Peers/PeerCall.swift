@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Bytes
+package import Faults
+
+
+/// The kinds of calls between servers; docs/internals/formats.md has their bytes.
+package enum PeerCallKind: UInt16, CaseIterable, Sendable {
+    case admit = 1
+    case change = 2
+    case report = 3
+    case transfer = 4
+    case follow = 5
+    case describe = 6
+    case find = 7
+    case backlog = 8
+    case remains = 9
+    case restore = 10
+    case invite = 11
+    case present = 12
+    case clients = 13
+    case audit = 14
+    case positions = 15
+    case committed = 16
+    case defaults = 17
+    case redeem = 18
+    case leaders = 19
+}
+
+/// The request or the response of a call between servers.
+package protocol PeerPayload: Sendable {
+    /// Reads the payload; bytes that are left over make it malformed.
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+
+    func append(to bytes: inout [UInt8])
+}
+
+/// A request to another server. Its type names the kind, the response and the timeout.
+package protocol PeerCall: PeerPayload {
+    associatedtype Response: PeerPayload = NoContent
+
+    static var kind: PeerCallKind { get }
+    static var timeout: Duration { get }
+}
+
+extension PeerPayload {
+    package var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        append(to: &bytes)
+        return bytes
+    }
+
+    /// Decodes a whole payload; `nil` if it is malformed.
+    package init?(decoding bytes: [UInt8]) {
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
+            try self.init(&reader)
+            try reader.expectEnd()
+        } catch {
+            return nil
+        }
+    }
+}
+
+extension PeerCall {
+    /// Decodes a request.
+    package static func request(_ bytes: [UInt8]) throws(Fault) -> Self {
+        guard let call = Self(decoding: bytes) else {
+            throw Fault(.invalidArgument, "malformed peer request of kind \(kind.rawValue) (\(kind))")
+        }
+        return call
+    }
+
+    /// Decodes a server's response.
+    package static func response(_ bytes: [UInt8], of server: UInt32) throws(Fault) -> Response {
+        guard let response = Response(decoding: bytes) else {
+            throw Fault(.unexpectedAnswer, "server \(server) sent a malformed response to \(kind)")
+        }
+        return response
+    }
+}
+
+/// A payload without bytes.
+package protocol EmptyPayload: PeerPayload {
+    init()
+}
+
+extension EmptyPayload {
+    package init(_ reader: inout ByteReader) { self.init() }
+
+    package func append(to bytes: inout [UInt8]) {}
+}
+
+/// The response that only says that a call has succeeded.
+package struct NoContent: EmptyPayload, Equatable {
+    package init() {}
+}
+
+/// The server that makes a call.
+package struct PeerCaller: Sendable {
+    /// Returns why the caller must stop, by the latest servers that the network was given; `nil` if it
+    /// may go on.
+    let dismissal: @Sendable () -> Fault?
+
+    package init(dismissal: @escaping @Sendable () -> Fault? = { nil }) { self.dismissal = dismissal }
+}
+
+/// The calls that a control plane answers, by kind.
+struct PeerHandlers {
+    private var handlers: [UInt16: ([UInt8], PeerCaller, @escaping Completion<[UInt8]>) -> Void] = [:]
+
+    mutating func add<Call: PeerCall>(
+        _ type: Call.Type,
+        _ handler: @escaping (Call, PeerCaller, @escaping Completion<Call.Response>) throws(Fault) ->
+            Void
+    ) {
+        precondition(handlers[Call.kind.rawValue] == nil, "two handlers of \(Call.kind)")
+        handlers[Call.kind.rawValue] = { payload, caller, completion in
+            let respond: Completion<Call.Response> = { completion($0.map { $0.encoded }) }
+            do throws(Fault) {
+                try handler(Call.request(payload), caller, respond)
+            } catch {
+                completion(.failure(error))
+            }
+        }
+    }
+
+    func answer(
+        _ kind: UInt16, _ payload: [UInt8], from caller: PeerCaller,
+        then completion: @escaping Completion<[UInt8]>
+    ) {
+        guard let handler = handlers[kind] else {
+            let fault = Fault(.invalidArgument, "this release does not know calls of kind \(kind)")
+            return completion(.failure(fault))
+        }
+        handler(payload, caller, completion)
+    }
+}

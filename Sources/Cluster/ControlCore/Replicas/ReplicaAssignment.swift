@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+
+/// The replicas that a state of the cluster assigns to this server, and the goals of their groups.
+struct ReplicaAssignment {
+    private let state: ClusterState
+    private let identity: NodeIdentity
+    private let hasPeers: Bool
+    /// The term of the metadata log.
+    private let metadataTerm: UInt64
+
+    init(_ context: ControlContext) {
+        state = context.state
+        identity = context.settings.identity
+        hasPeers = context.settings.layout.hasPeers
+        metadataTerm = context.view.leader(of: .metadata)?.term.rawValue ?? 0
+    }
+
+    /// The replica that belongs on this server, or is still needed here.
+    private func replica(in placement: Placement) -> Placement.Replica? {
+        placement.replicas.first { $0.server == identity.server }
+    }
+
+    /// The folder of the replica here; `nil` if there is none.
+    func folder(_ topic: ClusterState.Topic, _ number: Int) -> ReplicaFolder? {
+        replica(in: topic.placements[number]).map {
+            ReplicaFolder(topic: topic.id, partition: number, assignment: $0.assignment)
+        }
+    }
+
+    func spec(of folder: ReplicaFolder, _ applied: AppliedTopic) -> ReplicaSpec {
+        let topic = applied.topic
+        var spec = ReplicaSpec(
+            group: GroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
+            content: .partition(folder, applied.settings.values),
+            place: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
+        // Clients ignore a leader epoch below the last one of a deleted topic with the same name. On a
+        // standalone server each start raises all terms by one, so the metadata log has the highest.
+        spec.initialTerm = Term(hasPeers ? topic.initialTerm : max(1, metadataTerm) - 1)
+        return spec
+    }
+
+    private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {
+        guard hasPeers else { return ReplicaPlace(only: identity.replica) }
+        // Only the first members begin with members; others learn them from the log.
+        let first = folder.assignment == 1 ? placement.first : nil
+        return ReplicaPlace(
+            id: ReplicaID(identity.server, of: identity.store, assignment: folder.assignment),
+            voters: first?.voters.map(firstID) ?? [], learners: first?.learners.map(firstID) ?? [])
+    }
+
+    private func firstID(_ server: UInt32) -> ReplicaID {
+        // A server that founds a cluster opens its partitions before the state knows it.
+        if server == identity.server { return identity.replica }
+        // A removed server keeps its part in the majority, although it never answers.
+        guard let store = state.server(server)?.store else { return ReplicaID(node: UInt64(server)) }
+        return ReplicaID(server, of: store, assignment: 1)
+    }
+
+    /// The members and the leader that a partition's group should have; `nil` without a replica here.
+    func goal(of placement: Placement) -> GroupGoal? {
+        guard hasPeers, replica(in: placement) != nil else { return nil }
+        var goal = GroupGoal(leader: placement.wanted.voters.first)
+        guard !placement.isSettled else { return goal }
+        func members(_ role: Placement.Role) -> [ReplicaID] {
+            placement.replicas.filter { $0.role == role }.compactMap { replica in
+                state.server(replica.server).map {
+                    ReplicaID(replica.server, of: $0.store, assignment: replica.assignment)
+                }
+            }
+        }
+        goal.members = Configuration(voters: members(.voter), learners: members(.learner))
+        goal.assignment = placement.assignment
+        return goal
+    }
+}

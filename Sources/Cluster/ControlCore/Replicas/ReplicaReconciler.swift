@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+
+/// Compares the committed state with this server's replicas, and commands the differences.
+///
+/// This is the only place where replicas are opened, configured, released and removed. It visits the
+/// topics that events name, and all of them after a change of servers or defaults, or a snapshot.
+///
+/// Invariant: a folder is removed only if its topic is deleted, or if an assignment at least as new as
+/// the folder's has no such replica here.
+final class ReplicaReconciler {
+    /// A topic as it was applied last.
+    private struct Entry {
+        var applied: AppliedTopic
+        /// The folder of each partition's replica here.
+        var folders: [ReplicaFolder?]
+        var goals: [GroupGoal?]
+    }
+
+    /// The commands for several topics.
+    private struct Plan {
+        var leaving: [ReplicaFolder] = []
+        var opening: [ReplicaSpec] = []
+        var configuring: [ReplicaCommand] = []
+        var changed: [AppliedTopic] = []
+    }
+
+    private let context: ControlContext
+    private var entries: [TopicID: Entry] = [:]
+    private var defaults: TopicDefaults?
+    /// Folders from before the start that are not open: the state may be older than they are.
+    private var strays: [ReplicaFolder] = []
+    private var holdsGroupLog: Bool
+
+    init(_ context: ControlContext) {
+        self.context = context
+        holdsGroupLog = context.settings.holdsGroupLog
+    }
+
+    private var assignment: ReplicaAssignment { ReplicaAssignment(context) }
+
+    /// Opens the replicas of all topics, and removes the leftovers of others.
+    func start() throws(Fault) {
+        let folders = try context.directory.partitions()
+        for name in folders.strays {
+            context.log(.warning, "a stray file in the data directory", ["name": name])
+        }
+        strays = folders.known.sorted { $0.name < $1.name }
+        _ = noteDefaults()
+        reconcile(context.state.topics, areNew: false)
+        for folder in strays where entries[folder.topic] == nil {
+            context.log(
+                .warning, "a partition of no topic is left alone",
+                ["folder": context.directory.path(of: folder)])
+        }
+    }
+
+    /// Derives the effects of events that have changed the state.
+    func follow(_ events: [ClusterEvent]) {
+        let state = context.state
+        let concernsAll = events.contains { event in
+            if case .state = event { true } else { event.movesServers }
+        }
+        let haveDefaultsChanged = noteDefaults()
+        let named = Set(events.flatMap(\.topics))
+        guard concernsAll || haveDefaultsChanged || !named.isEmpty else { return }
+        let topics = state.topics.filter { concernsAll || haveDefaultsChanged || named.contains($0.id) }
+        // Deleted ones first: a new topic may have the name of one.
+        delete((concernsAll ? Set(entries.keys) : named).subtracting(topics.map(\.id)).sorted())
+        reconcile(topics, areNew: true)
+    }
+
+    func releaseGroupLog() {
+        holdsGroupLog = false
+        if let topic = context.state.topic(id: GroupsTopic.id) { reconcile([topic], areNew: true) }
+    }
+
+    /// Takes the present topic defaults; returns whether they have changed.
+    private func noteDefaults() -> Bool {
+        guard context.topicDefaults != defaults else { return false }
+        defaults = context.topicDefaults
+        let ignored = TopicDefaults.differences(
+            of: context.settings.topicDefaults.entries, from: context.state)
+        if !ignored.isEmpty {
+            context.log(
+                .warning,
+                "topics.default.* differs from the cluster's topic defaults, which apply instead",
+                ["ignored": ignored.text])
+        }
+        return true
+    }
+
+    private func delete(_ ids: [TopicID]) {
+        let deleted = ids.compactMap { entries.removeValue(forKey: $0) }
+        guard !deleted.isEmpty else { return }
+        context.outputs.append(.topicsDeleted(deleted.map(\.applied.topic)))
+        for entry in deleted {
+            let topic = entry.applied.topic
+            let groups = entry.folders.indices.map { GroupID(topic: topic.id, partition: $0) }
+            for (group, goal) in zip(groups, entry.goals) where goal != nil {
+                context.command(.setGoal(nil, of: group))
+            }
+            release(
+                entry.folders.compactMap(\.self),
+                because: Fault(.topicNotFound, "the topic \(topic.name) was deleted"))
+            context.publish(.forget(groups))
+        }
+    }
+
+    private func release(_ folders: [ReplicaFolder], because fault: Fault) {
+        guard !folders.isEmpty else { return }
+        let groups = folders.map { GroupID(topic: $0.topic, partition: $0.partition) }
+        context.outputs += [.replicas(.release(groups, because: fault)), .replicas(.remove(folders))]
+    }
+
+    private func reconcile(_ topics: [ClusterState.Topic], areNew: Bool) {
+        var plan = Plan()
+        let defaults = context.topicDefaults
+        for topic in topics {
+            compare(AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
+        }
+        release(plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))
+        context.outputs += plan.configuring.map { .replicas($0) }
+        // All together, so that their syncs overlap.
+        if !plan.opening.isEmpty { context.outputs.append(.replicas(.open(plan.opening, areNew: areNew))) }
+        if !plan.changed.isEmpty { context.outputs.append(.topicsChanged(plan.changed)) }
+        removeStrays()
+    }
+
+    private func compare(_ applied: AppliedTopic, into plan: inout Plan) {
+        let (topic, before) = (applied.topic, entries[applied.topic.id])
+        let isHeld = holdsGroupLog && topic.id == GroupsTopic.id
+        let assignment = assignment
+        var entry = Entry(applied: applied, folders: [], goals: [])
+        var staying: [GroupID] = []
+        for number in topic.placements.indices {
+            let group = GroupID(topic: topic.id, partition: number)
+            let isKnown = before?.folders.indices.contains(number) ?? false
+            let goal = isHeld ? nil : assignment.goal(of: topic.placements[number])
+            if goal != (isKnown ? before?.goals[number] : nil) {
+                context.command(.setGoal(goal, of: group))
+            }
+            let (old, new) = (isKnown ? before?.folders[number] : nil, assignment.folder(topic, number))
+            entry.goals.append(goal)
+            entry.folders.append(new)
+            if let old, old != new { plan.leaving.append(old) }
+            guard let new else { continue }
+            if old == new {
+                staying.append(group)
+            } else {
+                plan.opening.append(assignment.spec(of: new, applied))
+            }
+        }
+        entries[topic.id] = entry
+        guard before?.applied.topic != topic || before?.applied.settings != applied.settings else {
+            return
+        }
+        plan.changed.append(applied)
+        if before?.applied.settings.values != applied.settings.values, !staying.isEmpty {
+            plan.configuring.append(.configure(staying, applied.settings.values))
+        }
+        let unsupported = applied.settings.unsupported
+        if !unsupported.isEmpty, unsupported != before?.applied.settings.unsupported {
+            context.log(
+                .error,
+                "a topic has settings that this release does not support; its retention is suspended",
+                ["topic": topic.name, "settings": unsupported.text])
+        }
+    }
+
+    /// Removes the folders from before the start that the state shows to be of no use.
+    private func removeStrays() {
+        var obsolete: [ReplicaFolder] = []
+        strays.removeAll { folder in
+            guard let entry = entries[folder.topic] else {
+                guard context.state.isDeleted(folder.topic) else { return false }
+                obsolete.append(folder)
+                return true
+            }
+            guard entry.folders.indices.contains(folder.partition) else { return false }
+            if entry.folders[folder.partition] == folder { return true }
+            // Without its cluster, a server does not know its own number.
+            guard context.settings.layout.hasPeers,
+                folder.assignment <= entry.applied.topic.placements[folder.partition].assignment
+            else { return false }
+            obsolete.append(folder)
+            return true
+        }
+        if !obsolete.isEmpty { context.outputs.append(.replicas(.remove(obsolete))) }
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Faults
+internal import HostCore
+internal import Replication
+
+
+/// Lets a cluster member delete expired records only after it has caught up with the controller.
+///
+/// A server that was down or cut off can lead a partition before it learns that retention was raised.
+final class RetentionGate {
+    /// Failures in a row after which the log reports the pause: an election causes one or two.
+    private static let patience = 3
+
+    private let context: ControlContext
+    private let proposals: Proposals
+    private var isWaiting = false
+    private var failureCount = 0
+
+    init(_ context: ControlContext, _ proposals: Proposals) {
+        self.context = context
+        self.proposals = proposals
+    }
+
+    /// Has expired records deleted once the settings are confirmed.
+    ///
+    /// Records that do not pass are submitted again by the next retention check.
+    func submit(_ expired: [ExpiredRecords]) {
+        // A running confirmation began too early for these records.
+        guard !isWaiting else { return }
+        isWaiting = true
+        proposals.catchUp { [self] result in
+            isWaiting = false
+            switch result {
+            case .success:
+                context.command(.applyRetention(expired))
+                if failureCount >= Self.patience { context.log(.notice, "retention has resumed") }
+                failureCount = 0
+            case .failure(let fault):
+                failureCount += 1
+                guard failureCount == Self.patience else { return }
+                context.log(
+                    .warning, "retention is paused until the controller confirms the topics' settings",
+                    ["reason": fault.message])
+            }
+        }
+    }
+}

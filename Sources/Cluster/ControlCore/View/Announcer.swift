@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import HostCore
+internal import Records
+internal import Replication
+
+
+/// Passes on what a server observes: its leaderships, room and clock to the other servers, and their
+/// connections and clocks to its replicas.
+///
+/// Leaders tell all servers of their groups, since these may have no replica of them.
+final class Announcer {
+    private let context: ControlContext
+    private var policy: LeaderPolicy?
+    /// When the other servers are told the time again.
+    private var nextClock = Int64.min
+
+    /// Milliseconds between two notes of the time, without which a server with a wrong clock would
+    /// remove records by age.
+    private static let clockInterval: Int64 = 10_000
+
+    init(_ context: ControlContext) { self.context = context }
+
+    /// Passes a change on, before the view has it.
+    func announce(_ change: ViewChange) {
+        switch change {
+        case .connected(let server):
+            greet(server)
+            context.command(.peerFound(server))
+        case .disconnected(let server): context.command(.peerLost(server))
+        case .note(.clock(let wall), let server): context.command(.peerClock(wall, of: server))
+        case .report(let report): announce(report)
+        default: break
+        }
+    }
+
+    private func announce(_ report: ReplicaReport) {
+        let view = context.view
+        switch report {
+        case .elected(let group, let term, let voters):
+            // The former leader's word on the followers counts until this one has heard from them.
+            tell(.leader(LeaderNote(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
+        case .inSync(let group, let term, let servers) where servers != view.inSync(of: group):
+            tell(.leader(LeaderNote(group: group, term: term, inSync: servers)))
+        case .diskIsFull(let isFull) where isFull != view.isFull(view.own): tell(.room(isFull: isFull))
+        case .capacity(let capacity): tell(.capacity(capacity))
+        default: break
+        }
+    }
+
+    private func greet(_ server: UInt32) {
+        let view = context.view
+        tell(.room(isFull: view.isFull(view.own)), to: [server])
+        tellCapacityAndTime(to: [server])
+        for group in view.groups(ledBy: view.own) { tell(.leader(view.note(of: group)), to: [server]) }
+    }
+
+    func keepUp() {
+        guard context.now.milliseconds >= nextClock else { return }
+        nextClock = context.now.milliseconds + Self.clockInterval
+        // The last change of the capacity was told only to the servers that were known then.
+        tellCapacityAndTime(to: context.view.others)
+    }
+
+    private func tellCapacityAndTime(to servers: [UInt32]) {
+        if let capacity = context.view.capacities[context.own] { tell(.capacity(capacity), to: servers) }
+        tell(.clock(context.now.wall), to: servers)
+    }
+
+    /// Sends a note; by default to every server that is connected, even if the state lacks it yet.
+    private func tell(_ note: PeerNote, to servers: [UInt32]? = nil) {
+        let servers = servers ?? context.view.connections
+        if !servers.isEmpty { context.outputs.append(.tell(servers, note)) }
+    }
+
+    /// Tells the replicas which servers may lead, if that has changed.
+    func updatePolicy() {
+        let present = context.view.leaderPolicy
+        // A server that does not know its cluster yet has no reason to give its groups away.
+        guard present != policy, context.state.server(context.own) != nil || policy != nil else {
+            return
+        }
+        policy = present
+        context.command(.setLeaderPolicy(present))
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import Replication
+
+
+/// Keeps a cluster usable while single links between its servers are cut.
+///
+/// ```
+///   1 ──✕── 2      2 asks 3 which groups 1 leads, and sends clients there.
+///    ╲     ╱       If 1 is the controller, it hands that over to 3, which reaches both.
+///       3
+/// ```
+final class LeaderRelay {
+    private let context: ControlContext
+    private let metadata: MetadataLog
+    /// The servers that reached a silent one the last time.
+    private var relays: [UInt32] = []
+    private var isAsking = false
+    private var round = 0
+    /// The rounds in a row in which another voter reached more servers than this controller.
+    private var outreachedCount = 0
+
+    /// Milliseconds of silence before others are asked: by then they have noticed a server's end too.
+    private static let silenceMin: Int64 = 1000
+    /// The rounds after which the controller hands over.
+    private static let patience = 3
+
+    init(_ context: ControlContext, _ metadata: MetadataLog) {
+        self.context = context
+        self.metadata = metadata
+    }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(LeadersCall.self) { [context] call, _, completion in
+            let view = context.view
+            var led: [UInt32: [LeaderNote]] = [:]
+            for server in Set(call.servers) where view.isConnected(server) {
+                led[server] = view.groups(ledBy: server).map { view.note(of: $0) }
+            }
+            completion(.success(LeadersCall.Response(connected: view.reachable, led: led)))
+        }
+    }
+
+    /// Asks the last relays and one more server about the silent ones.
+    func keepUp() {
+        guard !isAsking else { return }
+        let (view, now) = (context.view, context.now.milliseconds)
+        let silent = view.others.filter { view.silence(of: $0, at: now) ?? 0 >= Self.silenceMin }
+        let reachable = view.reachable
+        guard !silent.isEmpty, !reachable.isEmpty else { return take([:]) }
+        round += 1
+        let asked = Set(relays + [reachable[round % reachable.count]]).intersection(reachable)
+        isAsking = true
+        context.gather(LeadersCall(servers: silent), from: asked.sorted(), atMost: 900) { responses in
+            self.isAsking = false
+            self.take(responses)
+        }
+    }
+
+    private func take(_ responses: [UInt32: LeadersCall.Response]) {
+        let hadRelays = !relays.isEmpty
+        var led: [UInt32: [LeaderNote]] = [:]
+        relays = []
+        // A voter that reaches a silent server is kept, since it may become the controller.
+        let voters = context.view.controllers
+        for (server, response) in responses.sorted(by: { $0.key < $1.key }) {
+            let isNews = response.led.keys.contains { led[$0] == nil }
+            guard isNews || !response.led.isEmpty && voters.contains(server) else { continue }
+            relays.append(server)
+            led.merge(response.led) { first, _ in first }
+        }
+        if hadRelays || !relays.isEmpty { context.publish(.relayed(led)) }
+        handOverIfOutreached(by: responses)
+    }
+
+    /// A server that cannot reach the controller learns no changes and gets no producer ids.
+    private func handOverIfOutreached(by responses: [UInt32: LeadersCall.Response]) {
+        let view = context.view
+        let reached = Set(view.reachable + [view.own])
+        // Only to a strict superset, so that the role comes to rest.
+        let heir = relays.first { server in
+            view.controllers.contains(server) && view.state.server(server)?.mode == .open
+                && reached.isStrictSubset(of: Set(responses[server]?.connected ?? []).union([server]))
+        }
+        outreachedCount = heir != nil && metadata.isControlling ? outreachedCount + 1 : 0
+        guard let heir, outreachedCount >= Self.patience else { return }
+        outreachedCount = 0
+        context.log(
+            .notice, "transfers the controller role to a server that reaches more of the cluster",
+            ["server": "\(heir)"])
+        // A later round tries again.
+        context.ask(.transfer(.metadata, to: heir)) { _ in }
+    }
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Records
+
+/// A server of the cluster, as clients see it.
+public struct ServerDescription: Sendable, Equatable {
+    /// The server's number: Kafka's broker id.
+    public var number: UInt32
+    /// `node.id`, the name for people.
+    public var name: String
+    /// `node.rack`; empty if it is not set.
+    public var rack: String
+    /// The address for gRPC clients, as `host:port`; empty if it is not known.
+    public var grpcAddress: String
+    /// The address for Kafka clients, as `host:port`; empty without a listener.
+    public var kafkaAddress: String
+    /// Whether this server can reach it now; a server can always reach itself.
+    public var isConnected: Bool
+}
+
+/// The leader of a partition and the servers with its replicas.
+public struct PartitionLeadership: Sendable, Equatable {
+    /// The server that takes the partition's records; `nil` if there is none at the moment.
+    public var leader: UInt32?
+    /// The leader's term: the leader epoch of Kafka's clients.
+    public var term: Term
+    /// The servers with a replica, the preferred leader first.
+    public var replicas: [UInt32]
+    /// Those of them that are connected, vote and have nearly all records.
+    public var inSync: [UInt32]
+}
