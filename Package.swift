@@ -234,6 +234,7 @@ let package = Package(
         module(
             "Server/BrokerRuntime",
             [
+                "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
             ]),
@@ -320,9 +321,16 @@ let package = Package(
         module(
             "Simulation/GossipSimulation",
             ["SimulationCore", "SerfCore", "SwimCore", "SerfWire"], settings: pure),
+        module(
+            "Simulation/ServerSimulation",
+            [
+                "SimulationCore", "ControlCore", "Coordination", "HostCore", "GroupCore",
+                "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",
+                "Records", "Faults", "Bytes", deque,
+            ]),
         program(
             "Simulation/simulate",
-            ["GossipSimulation", "Simulation", "SimulationCore", arguments]),
+            ["ServerSimulation", "GossipSimulation", "Simulation", "SimulationCore", arguments]),
 
         // Benchmarks
         .target(

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// A node's partitions, and the threads that write, sync and read them.
+// A server's parts, wired together: its control plane, partitions, coordinators and access rules.
 //
-//     callers ─▶ Partition ─inbox─▶ LogThread ─▶ Log ─▶ page cache
-//                    ▲                  │ SyncRound ─▶ sync threads ─▶ disk
-//                    └── snapshot, completions ◀┘
+//     RequestScope ─▶ TopicAdmin, ClusterAdmin, AccessAdmin ─▶ ControlPlane ─▶ ControlNode
+//          │                                                       │ commands
+//          └────────▶ Catalog ─▶ Partition ◀── ReplicaManager ◀────┘
 //
-// `Broker` opens a data directory and finds topics and partitions by name. Services append and read
-// through a `Partition`. The `LogThread` owns all logs; no other thread calls them. `Disk/` watches
-// the free space and refuses appends before it runs out. These parts log nothing themselves: they
-// report each `StorageEvent` to the broker. `Servers/` holds the registry of cluster members and the
-// interface to gossip. `Clients/` lists the connected clients.
+// `Broker` opens and closes all of them. The `Catalog` finds topics and partitions by name. `Peers/`
+// routes the calls between servers, `Servers/` holds the registry of cluster members and the interface
+// to gossip, and `Clients/` lists the connected clients.
+
+@_exported public import ControlCore
+@_exported public import Coordinators
+@_exported public import HostCore
+@_exported public import PartitionRuntime

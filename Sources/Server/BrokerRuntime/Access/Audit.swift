@@ -40,13 +40,16 @@ final class Audit: Sendable {
     private static let changeSizeMax = 4096
 
     private let logger: Logger
-    private let topic = AuditTopic()
+    private let topic: AuditTopic
     private let refusals = RepeatFilter<Attempt>(pause: .seconds(10), linesMax: refusalsMax)
     /// The refusals of connections, by the text of their lines.
     private let refusedConnections = RepeatFilter<String>(
         pause: .seconds(10), linesMax: refusalsMax)
 
-    init(_ logger: Logger) { self.logger = logger }
+    init(_ logger: Logger, topic: AuditTopic) {
+        self.logger = logger
+        self.topic = topic
+    }
 
     /// Records an attempt, or counts it as a repeat.
     ///
@@ -136,10 +139,10 @@ final class Audit: Sendable {
         let broker = scope.broker
         let line = JSON.object(
             [
-                JSON.Member("time", .number(broker.threads.clock.now.rawValue)),
+                JSON.Member("time", .number(broker.time.rawValue)),
                 JSON.Member("server", .string(broker.nodeID)),
             ] + fields.map { JSON.Member($0.0, .string($0.1)) })
-        topic.add(Array(line.text.utf8), at: broker)
+        topic.add(Array(line.text.utf8))
     }
 
     private static func cut(_ text: String, to sizeMax: Int = nameSizeMax) -> String {

@@ -41,9 +41,28 @@ final class AuditTopic: Sendable {
     }
 
     private let state = Mutex(State())
+    private let topics: TopicAdmin
+    private let queries: PartitionQueries
+    private let logger: Logger
+
+    init(_ topics: TopicAdmin, _ queries: PartitionQueries, logger: Logger) {
+        self.topics = topics
+        self.queries = queries
+        self.logger = logger
+        queries.peers.register(AuditCall.self) { call throws(Fault) in
+            var builder = BatchBuilder()
+            let now = queries.replicas.disk.clock.now
+            for line in call.bytes.split(separator: 0x0a) {
+                builder.append(key: nil, value: Array(line), timestamp: now)
+            }
+            guard !builder.isEmpty else { return NoContent() }
+            _ = try await queries.catalog.partition(Self.name, 0).append(builder.finish())
+            return NoContent()
+        }
+    }
 
     /// Adds a line without waiting.
-    func add(_ line: [UInt8], at broker: Broker) {
+    func add(_ line: [UInt8]) {
         let begins = state.withLock { state in
             guard state.lines.count < Self.waitingMax, state.size < Self.waitingSizeMax else {
                 return false
@@ -54,21 +73,21 @@ final class AuditTopic: Sendable {
             return !state.isWriting
         }
         // Unstructured: the request that has caused the line does not wait for it.
-        if begins { Task { await write(to: broker) } }
+        if begins { Task { await write() } }
     }
 
     /// Writes lines until none is left, or the broker closes.
-    private func write(to broker: Broker) async {
+    private func write() async {
         var failureCount = 0
         while true {
             let lines = state.withLock { state in
-                let lines = broker.isClosed ? [] : state.batch
+                let lines = queries.catalog.isClosed ? [] : state.batch
                 state.isWriting = !lines.isEmpty
                 return Array(lines)
             }
             guard !lines.isEmpty else { return }
             do throws(Fault) {
-                try await broker.appendToAudit(lines)
+                try await append(lines)
                 state.withLock { state in
                     state.lines.removeFirst(lines.count)
                     state.size -= lines.reduce(0) { $0 + $1.count }
@@ -77,7 +96,7 @@ final class AuditTopic: Sendable {
             } catch {
                 failureCount += 1
                 if failureCount == Self.patience {
-                    broker.logger.warning(
+                    logger.warning(
                         "the topic of the audit cannot be written; trying again",
                         metadata: ["error": "\(error)"])
                 }
@@ -86,32 +105,19 @@ final class AuditTopic: Sendable {
             }
         }
     }
-}
 
-extension Broker {
-    /// Appends lines to the topic of the audit, at whichever server leads it.
-    fileprivate func appendToAudit(_ lines: [[UInt8]]) async throws(Fault) {
-        if !hasPartition(AuditTopic.name, 0) {
+    /// Appends lines to the topic, at whichever server leads it.
+    private func append(_ lines: [[UInt8]]) async throws(Fault) {
+        if queries.catalog[Self.name] == nil {
             do throws(Fault) {
-                _ = try await createTopic(
-                    AuditTopic.name, partitionCount: 1, settings: AuditTopic.settings,
-                    isInternal: true)
+                _ = try await topics.createTopic(
+                    Self.name, partitionCount: 1, settings: Self.settings, isInternal: true)
             } catch  where error.code == .topicExists {
                 // Another server was faster.
             }
         }
-        let partition = try self.partition(AuditTopic.name, 0)
-        guard let leader = try otherLeader(of: partition) else {
-            return try await appendAudit(of: lines)
-        }
+        let leader = try queries.leader(of: queries.catalog.partition(Self.name, 0))
         // JSON has no newlines.
-        _ = try await ask(leader, .audit, Array(lines.joined(separator: [0x0a])))
-    }
-
-    /// Appends lines to the topic of the audit as its leader.
-    func appendAudit(of lines: [[UInt8]]) async throws(Fault) {
-        var builder = BatchBuilder()
-        for line in lines { builder.append(key: nil, value: line, timestamp: threads.clock.now) }
-        _ = try await partition(AuditTopic.name, 0).append(builder.finish())
+        _ = try await queries.peers.call(leader, AuditCall(bytes: Array(lines.joined(separator: [0x0a]))))
     }
 }

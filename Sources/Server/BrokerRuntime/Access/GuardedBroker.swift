@@ -31,11 +31,11 @@ public struct GuardedBroker: Sendable {
 
     /// Whether the proof of a caller's name has ended.
     public func hasEnded(_ caller: Caller) -> Bool {
-        caller.validUntil.map { broker.threads.clock.now >= $0 } ?? false
+        caller.validUntil.map { broker.time >= $0 } ?? false
     }
 
     /// Whether a caller has proven its name, or need not.
-    public func knows(_ caller: Caller) -> Bool { broker.knows(caller) }
+    public func knows(_ caller: Caller) -> Bool { broker.access.knows(caller) }
 
     /// Whether a caller has logged in with a password that has been changed or removed since.
     public func isRevoked(_ caller: Caller) -> Bool {
@@ -60,11 +60,11 @@ public struct GuardedBroker: Sendable {
     }
 
     /// The server's ports for clients.
-    public var clientPorts: [ServerReport.ClientPort] { broker.clientPorts.withLock { $0 } }
+    public var clientPorts: [ServerReport.ClientPort] { broker.reporter.clientPorts.withLock { $0 } }
 
     /// Sets the server's ports for clients, which its reports name.
     public func setClientPorts(_ ports: [ServerReport.ClientPort]) {
-        broker.clientPorts.withLock { $0 = ports }
+        broker.reporter.clientPorts.withLock { $0 = ports }
     }
 
     /// Takes the connections of clients, and what they are refused.
@@ -126,13 +126,11 @@ public struct GuardedBroker: Sendable {
     /// - Throws: ``Faults/ErrorCode/unreachable`` if the issuer does not answer.
     public func redeem(ticket bytes: [UInt8]) async throws(Fault) -> [UInt8]? {
         guard let ticket = RelayTickets.Ticket(bytes), ticket.issuer != serverNumber,
-            servers.contains(where: { $0.number == ticket.issuer }),
-            let link = broker.threads.link
+            servers.contains(where: { $0.number == ticket.issuer })
         else { return nil }
         do throws(Fault) {
-            let caller = try await link.call(
-                ticket.issuer, kind: ClusterCall.redeem.rawValue,
-                payload: ticket.redemption(by: serverNumber), timeout: RelayTickets.timeout)
+            let call = RedeemCall(bytes: ticket.redemption(by: serverNumber))
+            let caller = try await broker.peers.call(ticket.issuer, call).bytes
             return caller.isEmpty ? nil : caller
         } catch {
             throw Fault(

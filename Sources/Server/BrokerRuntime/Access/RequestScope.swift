@@ -8,7 +8,7 @@ public import Traces
 
 /// One request's way to topics, groups and the cluster: who asks, and what the caller may do.
 ///
-///     request ──▶ RequestScope ──operation, name──▶ Partition, GroupCoordinator, Broker
+///     request ──▶ RequestScope ──operation, name──▶ Partition, GroupCoordinator, TopicHandle, ClusterAdmin …
 ///
 /// Each function takes the operation that the request is about to carry out, and throws
 /// ``Faults/ErrorCode/accessDenied`` if the access rules refuse it. Only then it looks for what the
@@ -50,7 +50,7 @@ public struct RequestScope: Sendable {
     /// The name that a request means by a principal: `alice` for Kafka's spelling `User:alice`, unless
     /// a user has the longer name.
     public func principalName(_ text: String) -> String {
-        broker.hasUser(text) ? text : text.removingBytes(prefix: Principal.typePrefix) ?? text
+        broker.access.state.user(text) != nil ? text : text.removingBytes(prefix: Principal.typePrefix) ?? text
     }
 
     // MARK: The audit
@@ -112,7 +112,7 @@ public struct RequestScope: Sendable {
 
     /// Throws ``Faults/ErrorCode/notAuthenticated`` if rules are in force and the caller has no name.
     public func requirePrincipal() throws(Fault) {
-        guard !broker.knows(caller) else { return }
+        guard !broker.access.knows(caller) else { return }
         throw Fault(.notAuthenticated, "authentication required")
     }
 
@@ -210,7 +210,14 @@ public struct RequestScope: Sendable {
         return try broker.partition(id: id, number: number)
     }
 
+    /// Returns the administration of one topic, to create, change or delete it.
+    public func admin(ofTopic name: String, for operation: Operation) throws(Fault) -> TopicHandle {
+        try require(operation, on: Resource(.topic, name))
+        return TopicHandle(name: name, admin: broker.topicAdmin, queries: broker.queries)
+    }
+
     /// Returns the broker, to create, change or delete a topic.
+    @available(*, deprecated, message: "Use admin(ofTopic:for:), which reaches no other topic.")
     public func broker(
         for operation: Operation, onTopic name: String
     ) throws(Fault) -> Broker {
@@ -236,6 +243,16 @@ public struct RequestScope: Sendable {
     public func broker(for operation: Operation) throws(Fault) -> Broker {
         guard allows(operation, on: .cluster) else { throw denial(operation, "the cluster") }
         return broker
+    }
+
+    /// Returns the administration of servers and placements, for an operation on the cluster.
+    public func clusterAdmin(for operation: Operation) throws(Fault) -> ClusterAdmin {
+        try broker(for: operation).clusterAdmin
+    }
+
+    /// Returns the administration of access, for an operation on the cluster.
+    public func accessAdmin(for operation: Operation) throws(Fault) -> AccessAdmin {
+        try broker(for: operation).accessAdmin
     }
 
     /// Returns a new id for an idempotent producer.

@@ -52,9 +52,6 @@ final class RelayTickets: Sendable {
         }
     }
 
-    /// The time limit for redeeming a ticket.
-    static let timeout = Duration.seconds(5)
-
     /// The receivers and callers of the valid tickets, by their random bytes.
     private let open = Mutex<[[UInt8]: (redemption: [UInt8], caller: [UInt8])]>([:])
 

@@ -1,109 +1,66 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
-internal import Bytes
 internal import ClusterCore
-internal import CommitLog
+internal import ControlCore
+public import Coordinators
 public import Disk
 public import Faults
+internal import HostCore
 public import Logging
 public import Meters
+public import PartitionRuntime
 public import Records
 internal import Replication
 internal import Synchronization
+internal import Threading
 public import Traces
+
 
 /// Everything that a node stores: its topics, their partitions, and the threads that write them.
 ///
-/// Any thread may call. A change thread has changes of the cluster committed; the control thread owns
-/// the metadata log and carries out its events one by one; the log thread owns the partitions
-/// (``StorageThreads``).
+/// It opens and closes the parts, and forwards to ``topicAdmin``, ``clusterAdmin``, ``accessAdmin`` and
+/// ``queries``, none of which refers back to it. Any thread may call.
 public final class Broker: Sendable {
     /// The node's name.
     public let nodeID: String
     /// The id of the data directory: 32 hexadecimal digits, generated once.
     public let storeID: String
-
     /// The broker's settings.
     public let settings: BrokerSettings
-    let logger: Logger
-    let directory: DataDirectory
-    /// Keeps other servers out of the directory; `nil` once the broker is closed.
-    private let store: Mutex<ServerStore?>
-    let threads: StorageThreads
-    let control: JobPool
-    let changes: JobPool
+    /// Creates, changes and deletes topics.
+    public let topicAdmin: TopicAdmin
+    /// Changes servers and placements, and reports on the cluster.
+    public let clusterAdmin: ClusterAdmin
+    /// Changes access rules, users, quotas and refused keys.
+    public let accessAdmin: AccessAdmin
+    /// Finds leaders and offsets, and describes partitions.
+    public let queries: PartitionQueries
     /// The consumer groups.
     public let groups: GroupCoordinator
-    private let logThread: DedicatedThread
-    private let sharedDiskState: SharedDiskState
-    let catalog: Mutex<Catalog>
-    let metadata: ControlOwned
-    /// Whether the change thread looks after the cluster, or is about to.
-    let isTending = Atomic(false)
-    let caretaking = Mutex(Caretaking())
-    /// Producer ids that are reserved for this server and not given out.
-    let producerIDs = Mutex<Range<Int64>>(0..<0)
-    /// The server's gossip, and the members that it shows; `nil` where there is none.
-    let gossip: (any ServerGossip)?
-    let members: ServerRegistry?
-    let refusedServers = RefusedServers()
-    let relayTickets = RelayTickets()
-    /// The server's ports for clients, once it listens.
-    let clientPorts = Mutex<[ServerReport.ClientPort]>([])
-    let publishedRules = Mutex(AccessRules.off)
-    /// SHA-256 of the files with this server's own access rules; empty without them.
-    let ruleFiles = Mutex<[UInt8]>([])
-    let audit: Audit
     /// The connected clients.
     public let clients: ClientTable
-    /// The committed offsets in partitions that this server leads, as coordinators told them last.
-    let groupPositions = Mutex<KnownPositions>([:])
-    /// The times at which records arrived before the start, until their partitions are opened.
-    let savedArrivals = Mutex<[GroupID: ArrivalTimes]>([:])
     /// Counts what clients use of their quotas.
     public let usage: ClientUsage
     /// Watches the requests of clients.
     public let requests: RequestWatch
-    /// The keys of the server's connections; `nil` without TLS.
-    let keys = Mutex<ConnectionKeys?>(nil)
 
-    /// The state that a controller keeps from one look after its cluster to the next.
-    struct Caretaking {
-        /// For how long other servers have been silent.
-        var silence = SilenceClock()
-        /// Plans where replicas belong.
-        var planner = PlacementPlanner()
-        /// When the servers' topic defaults are compared next, in milliseconds of the monotonic clock.
-        var defaultsDue = Int64.min
-    }
-
-    /// Whether the server has the changes of the cluster that were made before it started.
-    let hasJoined = Atomic(false)
-
-    /// The metadata log, for the control thread alone.
-    ///
-    /// `@unchecked Sendable`: once the broker is open, only the single thread of the control pool
-    /// accesses it.
-    final class ControlOwned: @unchecked Sendable {
-        let log: MetadataLog
-        /// When to end the connections to removed servers, in milliseconds of the monotonic clock.
-        var partingTime: Int64?
-        /// Whether an error has ended the watch for committed changes.
-        var isUnwatched = false
-        /// Access rules that decide on this server in place of the cluster's.
-        var ownRules: OwnRules?
-        /// When the times at which records arrive are saved next, in milliseconds of the monotonic clock.
-        var arrivalsDue: Int64?
-        /// The sum of the partitions' ends when they were saved last.
-        var savedArrivalEnds: Int64 = 0
-        /// The version of the access rules that were published last.
-        var rulesVersion: UInt64?
-        /// The topic defaults that were applied last.
-        var topicDefaults: TopicDefaults?
-
-        init(_ log: MetadataLog) { self.log = log }
-    }
+    let layout: StoreLayout
+    let control: ControlPlane
+    let view: SharedView
+    let catalog: Catalog
+    let peers: PeerRouter
+    let replicas: ReplicaManager
+    /// This server's replica of the metadata log.
+    let metadata: Partition
+    let access: AccessDirectory
+    let reporter: ServerReporter
+    let coordinators: GroupDirectory
+    let audit: Audit
+    let relayTickets = RelayTickets()
+    private let controlThread: DedicatedThread
+    /// Keeps other servers out of the directory; `nil` once the broker is closed.
+    private let store: Mutex<ServerStore?>
 
     /// Opens a data directory, creating it if needed.
     ///
@@ -139,176 +96,111 @@ public final class Broker: Sendable {
         gossip: (any ServerGossip)? = nil, members: ServerRegistry? = nil,
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder()
     ) throws(Fault) -> Broker {
-        let (directory, lock) = (store.directory, store.lock)
-        let observe: @Sendable (StorageEvent) -> Void = { $0.log(to: logger) }
-        let journal = try directory.openJournal(
-            isAlone: store.membership == nil, observe: observe)
-        var identity = NodeIdentity(server: ClusterState.founder, store: store.id)
-        if link != nil, let membership = store.membership {
-            identity.server = membership.server
-            identity.cluster = UInt64(truncatingIfNeeded: membership.cluster.rawValue)
-            identity.incarnation = membership.start.incarnation
+        let layout: StoreLayout = link == nil ? .standalone : .clustered
+        let identity = NodeIdentity(store: store.id, membership: layout.hasPeers ? store.membership : nil)
+        var controlSettings = settings.control(of: identity, layout: layout)
+        if layout.hasPeers {
+            controlSettings.holdsGroupLog = try GroupCoordinator.needsMove(in: store.directory)
         }
-        var records: [GroupID: HardStateRecord] = [:]
-        for record in journal.records { records[record.group] = record }
-        let threads = StorageThreads(
-            settings: settings, clock: clock, identity: identity, records: records,
-            lost: LostServers(try directory.readLostServers()),
-            isInPlace: { [weak lock] in lock?.isInPlace ?? true }, link: link, meters: meters,
-            traces: traces, observe: observe)
-        let metadata: MetadataLog
+        let control = ControlPlane()
+        let view = SharedView(own: identity.server, control: control, now: clock.monotonic)
+        let peers = PeerRouter(own: identity.server, link: link, control: control)
+        let groups = GroupCoordinator(
+            layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
+            snapshotSizeMin: settings.groupSnapshotBytes, logger: logger)
+        let replicas = try ReplicaManager(
+            directory: store.directory, identity: identity, isAlone: store.membership == nil,
+            hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
+            traces: traces, logger: logger, hooks: hooks(store, peers.link, view, groups))
         do throws(Fault) {
-            metadata = try MetadataLog(
-                directory, threads: threads, growthMin: settings.metadataSnapshotBytes)
+            let spec = ReplicaSpec.metadata(
+                of: identity, segmentSize: settings.metadataSnapshotBytes, hasPeers: layout.hasPeers)
+            let parts = ControlThread.Parts(
+                control: control, view: view, store: store, replicas: replicas,
+                metadata: try replicas.openInternal(spec, batchSizeMax: 64 << 20),
+                catalog: Catalog(view: view, hasPeers: layout.hasPeers),
+                access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
+                groups: groups, peers: peers, logger: logger)
+            return try Broker(parts, settings, controlSettings, gossip: gossip, members: members)
         } catch {
-            threads.close()
+            replicas.abandon()
             throw error
         }
-        // A server without others is judged by nobody. One that lacks events has others.
-        if metadata.state.servers.count < 2, !metadata.replay.lacksEvents { threads.hold.close() }
-        let broker = Broker(
-            store, threads: threads, metadata: metadata, journal: journal, gossip: gossip,
-            members: members, settings: settings, logger: logger)
-        threads.cluster.set(metadata.state)
-        broker.publishRules()
-        broker.followServers(metadata.state)
-        let areGroupsMoving = link == nil ? false : try GroupMove.isNeeded(in: directory)
-        threads.cluster.holdGroups(areGroupsMoving)
-        broker.readArrivals()
-        try broker.openPartitions(metadata.state)
-        broker.followDefaults()
-        broker.groups.start(of: broker, areMoving: areGroupsMoving)
-        if link != nil { broker.watchChanges() }
-        threads.setCaretaker { [weak broker] in broker?.tendCluster($0) }
-        threads.retention.open(logger: logger) { [weak broker] in
-            guard let broker else { return .failure(stopping) }
-            do throws(Fault) {
-                return .success(try await ControllerRead(broker: broker).catchUp())
-            } catch {
-                return .failure(error)
-            }
+    }
+
+    private static func hooks(
+        _ store: ServerStore, _ link: any ClusterLink, _ view: SharedView, _ groups: GroupCoordinator
+    ) -> ReplicaHooks {
+        var hooks = ReplicaHooks()
+        hooks.send = { message in
+            link.send(message)
+            return link.waitingSize(for: UInt32(truncatingIfNeeded: message.to))
         }
-        for missing in BatchContent.missingLibraries {
-            logger.warning("\(missing)", metadata: ["restart_needed": "false"])
-        }
-        return broker
+        hooks.report = { view.observe($0.map(ViewChange.report)) }
+        hooks.leadership = groups.lead
+        hooks.isInPlace = { [weak lock = store.lock] in lock?.isInPlace ?? true }
+        return hooks
     }
 
     private init(
-        _ store: ServerStore, threads: StorageThreads, metadata: MetadataLog,
-        journal: HardStateJournal, gossip: (any ServerGossip)?, members: ServerRegistry?,
-        settings: BrokerSettings, logger: Logger
-    ) {
-        self.gossip = gossip
-        self.members = members
-        nodeID = settings.nodeID
-        directory = store.directory
-        storeID = directory.storeID
+        _ parts: ControlThread.Parts, _ settings: BrokerSettings, _ controlSettings: ControlSettings,
+        gossip: (any ServerGossip)?, members: ServerRegistry?
+    ) throws(Fault) {
+        let thread = try ControlThread(controlSettings, parts)
+        let (disk, logger) = (parts.replicas.disk, parts.logger)
         self.settings = settings
-        self.logger = logger
-        audit = Audit(logger)
-        clients = ClientTable(clock: threads.clock)
-        usage = ClientUsage(clock: threads.clock)
-        requests = RequestWatch(threads.meters, threads.traces, logger: logger)
-        self.store = Mutex(store)
-        self.metadata = ControlOwned(metadata)
-        catalog = Mutex(Catalog(cluster: metadata.state))
-        control = JobPool(threadCount: 1)
-        changes = JobPool(threadCount: 1)
-        sharedDiskState = SharedDiskState()
-        self.threads = threads
-        groups = GroupCoordinator(
-            GroupStorage(directory: directory, threads: threads, control: control, logger: logger),
-            settings: settings.groups, snapshotSizeMin: settings.groupSnapshotBytes)
-        let guardian = DiskGuardian(
-            fileSystem: directory.fileSystem, directory: directory.path, settings: settings,
-            state: sharedDiskState)
-        logThread = LogThread.start(
-            threads: threads, journal: journal, guardian: guardian, settings: settings,
-            confirmsRetention: threads.link != nil)
-    }
-
-    /// Whether the disk has room.
-    public var diskState: DiskState { sharedDiskState.value }
-
-    /// The server's time.
-    public var time: Timestamp { threads.clock.now }
-
-    /// Counts and times what the server does.
-    public var meters: ServerMeters { threads.meters }
-
-    /// Whether the broker is closing, or closed.
-    var isClosed: Bool { catalog.withLock { $0.isClosed } }
-
-    static let stopping = Fault(.shuttingDown, "the server is stopping")
-
-    /// The locked data directory, while the broker is open.
-    var openStore: ServerStore {
-        get throws(Fault) {
-            guard let store = store.withLock({ $0 }) else { throw Self.stopping }
-            return store
+        (nodeID, storeID, layout) = (settings.nodeID, parts.store.id.text, controlSettings.layout)
+        (control, view, catalog, peers) = (parts.control, parts.view, parts.catalog, parts.peers)
+        (replicas, metadata, access, groups) = (parts.replicas, parts.metadata, parts.access, parts.groups)
+        store = Mutex(parts.store)
+        usage = access.usage
+        clients = ClientTable(clock: disk.clock)
+        requests = RequestWatch(disk.meters, disk.traces, logger: logger)
+        queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
+        reporter = ServerReporter(
+            settings, queries: queries, access: access, clients: clients, gossip: gossip,
+            members: members)
+        topicAdmin = TopicAdmin(control: control, catalog: catalog)
+        clusterAdmin = ClusterAdmin(control: control, queries: queries, reporter: reporter)
+        accessAdmin = AccessAdmin(control: control, access: access, reporter: reporter, logger: logger)
+        coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
+        audit = Audit(logger, topic: AuditTopic(topicAdmin, queries, logger: logger))
+        queries.registerCalls()
+        peers.register(InviteCall.self) { _ in NoContent() }
+        peers.register(RedeemCall.self) { [relayTickets] call in
+            RedeemCall.Response(bytes: relayTickets.redeem(call.bytes) ?? [])
+        }
+        coordinators.start(areMoving: controlSettings.holdsGroupLog)
+        controlThread = DedicatedThread { thread.run() }
+        for missing in BatchContent.missingLibraries {
+            logger.warning("\(missing)", metadata: ["restart_needed": "false"])
         }
     }
 
-    // MARK: Stopping
+    /// Whether the disk has room.
+    public var diskState: DiskState { replicas.disk.state }
+
+    /// The server's time.
+    public var time: Timestamp { replicas.disk.clock.now }
+
+    /// Counts and times what the server does.
+    public var meters: ServerMeters { replicas.disk.meters }
+
+    /// The path of the data directory.
+    public var dataDirectory: String { replicas.disk.directory.path }
 
     /// Refuses new work, finishes what is queued, makes everything durable and closes the files.
     ///
     /// Waiting calls fail with ``Faults/ErrorCode/shuttingDown``. Closing twice does nothing.
     public func close() async {
-        let wasClosed = catalog.withLock { catalog in
-            defer { catalog.isClosed = true }
-            return catalog.isClosed
-        }
-        guard !wasClosed else { return }
+        guard catalog.close() else { return }
         release()
         await groups.stop()
-        await closeLogs()
-        // The control thread refuses no job before it is closed below.
-        try? await control.run { self.saveArrivals() }
-        threads.queue.close()
-        logThread.join()
-        threads.close()
-        // Its jobs wait for the control thread.
-        changes.close()
-        control.close()
+        control.queue.push(.stop)
+        // The pool refuses no job before the replicas are closed.
+        try? await replicas.disk.readers.run { self.controlThread.join() }
+        await replicas.close()
+        peers.close()
         store.withLock { $0 = nil }
-    }
-
-    private func closeLogs() async {
-        let handovers: [LogThread.Handover]
-        do throws(Fault) {
-            handovers = try await threads.stop(because: Self.stopping)
-        } catch {
-            return
-        }
-        let logger = logger
-        let threads = threads
-        await withTaskGroup { group in
-            for handover in handovers {
-                group.addTask {
-                    do throws(Fault) {
-                        try await threads.syncers.run { () throws(Fault) in
-                            handover.close(because: Self.stopping)
-                        }
-                    } catch {
-                        logger.error("a log was not closed", metadata: ["error": "\(error)"])
-                    }
-                }
-            }
-        }
-    }
-}
-
-extension LogThread.Handover {
-    /// Closes a log that the log thread has released, and fails its pending calls.
-    func close(because fault: Fault) {
-        do throws(LogError) {
-            try log.replica.close()
-        } catch {
-            log.partition.threads.observe(.closingFailed(log.partition, error))
-        }
-        log.publish()
-        log.abandon(fault)
     }
 }

@@ -2,7 +2,10 @@
 
 public import AccessCore
 public import ClusterCore
+internal import ControlCore
 public import GroupCore
+internal import HostCore
+internal import PartitionRuntime
 
 /// A topic's settings, with Kafka's names where Kafka has them.
 public typealias TopicSettings = ClusterCore.TopicSettings
@@ -57,5 +60,31 @@ public struct BrokerSettings: Sendable, Equatable {
     /// The topic defaults that this server is configured with.
     var configuredDefaults: TopicDefaults {
         TopicDefaults(topicDefaults, partitionCount: partitionCountDefault)
+    }
+
+    /// The settings of the server's control plane.
+    func control(of identity: NodeIdentity, layout: StoreLayout) -> ControlSettings {
+        var settings = ControlSettings(name: nodeID, identity: identity, layout: layout)
+        settings.topicDefaults = configuredDefaults
+        settings.messageBytesLimit = messageBytesLimit
+        settings.replaceAfterMilliseconds = replaceAfterMilliseconds
+        settings.metadataSnapshotBytes = metadataSnapshotBytes
+        settings.enforcesAccessIfNew = administrators != Administrators.none
+        return settings
+    }
+
+    /// The settings of the server's replicas and disk.
+    var storage: StorageSettings {
+        var settings = StorageSettings()
+        settings.diskLowBytes = diskLowBytes
+        settings.diskCriticalBytes = diskCriticalBytes
+        settings.diskReserveBytes = diskReserveBytes
+        settings.queueBytesMax = queueBytesMax
+        settings.verifyReads = verifyReads
+        settings.scrubBytesPerSecond = scrubBytesPerSecond
+        settings.housekeepingMilliseconds = housekeepingMilliseconds
+        settings.copyBytesPerSecond = copyBytesPerSecond
+        settings.leaderPauseMilliseconds = leaderPauseMilliseconds
+        return settings
     }
 }

@@ -1,11 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import ClusterCore
+internal import ControlCore
+internal import Coordinators
+internal import Faults
+internal import HostCore
+internal import PartitionRuntime
+internal import Replication
+internal import Synchronization
+internal import Threading
+
 
 /// The topics of the metadata log with their partitions, for lookups by callers.
 ///
-/// Changed by the control thread, read by any thread, guarded by a mutex.
-struct Catalog {
+/// Changed by the control thread; any thread may read.
+final class Catalog: Sendable {
     /// A topic with its description and partitions.
     struct Entry {
         var topic: ClusterState.Topic
@@ -16,41 +26,135 @@ struct Catalog {
         var partitions: [Partition]
     }
 
-    private(set) var cluster: ClusterState
-    private var entries: [String: Entry] = [:]
-    private var names: [TopicID: String] = [:]
-    var isClosed = false
-
-    init(cluster: ClusterState) {
-        self.cluster = cluster
+    private struct State {
+        var entries: [String: Entry] = [:]
+        var names: [TopicID: String] = [:]
+        /// The keys of ``entries``, ascending.
+        var sorted: [String] = []
+        var isClosed = false
     }
 
+    private let state = Mutex(State())
+    private let view: SharedView
+    private let hasPeers: Bool
+
+    init(view: SharedView, hasPeers: Bool) {
+        self.view = view
+        self.hasPeers = hasPeers
+    }
+
+    // MARK: Lookups
+
     /// All topics, by name.
-    var topics: [TopicDescription] { cluster.topics.compactMap { entries[$0.name]?.description } }
+    var topics: [TopicDescription] {
+        state.withLock { state in state.sorted.compactMap { state.entries[$0]?.description } }
+    }
 
     /// All topics with their partitions, by name.
-    var all: [Entry] { cluster.topics.compactMap { entries[$0.name] } }
-
-    /// The ids of all topics.
-    var ids: Set<TopicID> { Set(names.keys) }
+    var all: [Entry] { state.withLock { state in state.sorted.compactMap { state.entries[$0] } } }
 
     /// The topic whose name has the same bytes; `String` equality takes U+212A for `K`.
     subscript(_ name: String) -> Entry? {
-        entries[name].flatMap { $0.topic.name.utf8.elementsEqual(name.utf8) ? $0 : nil }
+        state.withLock { $0.entries[name] }.flatMap {
+            $0.topic.name.utf8.elementsEqual(name.utf8) ? $0 : nil
+        }
     }
 
-    subscript(_ id: TopicID) -> Entry? { names[id].flatMap { entries[$0] } }
-
-    /// Adds or replaces a topic.
-    mutating func show(_ entry: Entry, in cluster: ClusterState) {
-        self.cluster = cluster
-        entries[entry.topic.name] = entry
-        names[entry.topic.id] = entry.topic.name
+    subscript(_ id: TopicID) -> Entry? {
+        state.withLock { state in state.names[id].flatMap { state.entries[$0] } }
     }
 
-    mutating func remove(_ topic: ClusterState.Topic, in cluster: ClusterState) {
-        self.cluster = cluster
-        entries[topic.name] = nil
-        names[topic.id] = nil
+    func entry(_ name: String) throws(Fault) -> Entry {
+        if let entry = self[name] { return entry }
+        throw view.read { $0.absence(ofTopic: name, hasPeers: hasPeers) }
+    }
+
+    func entry(_ id: TopicID) throws(Fault) -> Entry {
+        if let entry = self[id] { return entry }
+        throw Fault(.topicNotFound, "there is no topic with the id \(id.text)")
+    }
+
+    func partition(_ topic: String, _ number: Int) throws(Fault) -> Partition {
+        guard !isClosed else { throw .stopping }
+        return try entry(topic).partition(number)
+    }
+
+    func partition(_ id: TopicID, _ number: Int) throws(Fault) -> Partition {
+        guard !isClosed else { throw .stopping }
+        return try entry(id).partition(number)
+    }
+
+    /// Whether the broker is closing, or closed.
+    var isClosed: Bool { state.withLock { $0.isClosed } }
+
+    /// Refuses further lookups of partitions; returns whether the catalog was open.
+    func close() -> Bool {
+        state.withLock { state in
+            defer { state.isClosed = true }
+            return !state.isClosed
+        }
+    }
+
+    // MARK: Changes
+
+    /// Adds or replaces topics, whose replicas on this server are open.
+    func show(_ topics: [AppliedTopic], from replicas: ReplicaManager) {
+        let entries = topics.map { applied in
+            let known = self[applied.topic.id]?.partitions ?? []
+            let partitions = applied.topic.placements.indices.map { number in
+                let group = GroupID(topic: applied.topic.id, partition: number)
+                if let partition = replicas.partition(of: group) { return partition }
+                guard number < known.count, !known[number].isHere else {
+                    return replicas.makeRemotePartition(
+                        topic: applied.topic.name, group: group, settings: applied.settings.values)
+                }
+                known[number].apply(applied.settings.values)
+                return known[number]
+            }
+            return Entry(
+                topic: applied.topic, settings: applied.settings,
+                description: TopicDescription(applied), partitions: partitions)
+        }
+        state.withLock { state in
+            for entry in entries {
+                let name = entry.topic.name
+                state.names[entry.topic.id] = name
+                guard state.entries.updateValue(entry, forKey: name) == nil else { continue }
+                state.sorted.insert(name, at: state.sorted.partitionPoint { $0 < name })
+            }
+        }
+    }
+
+    func remove(_ topics: [ClusterState.Topic]) {
+        state.withLock { state in
+            for topic in topics { (state.entries[topic.name], state.names[topic.id]) = (nil, nil) }
+            state.sorted = state.sorted.filter { state.entries[$0] != nil }
+        }
+    }
+}
+
+extension Catalog.Entry {
+    func partition(_ number: Int) throws(Fault) -> Partition {
+        guard partitions.indices.contains(number) else {
+            throw Fault(
+                .partitionNotFound,
+                "\(topic.name) has partitions 0 to \(partitions.count - 1), not \(number)")
+        }
+        return partitions[number]
+    }
+}
+
+extension TopicDescription {
+    init(_ applied: AppliedTopic) {
+        let (topic, settings) = (applied.topic, applied.settings.values)
+        let own = Dictionary(topic.overrides.map { ($0.name, $0.value) }) { $1 }
+        self.init(
+            name: topic.name, topicID: topic.id, partitionCount: topic.partitionCount,
+            isInternal: TopicName.isInternal(topic.name),
+            settings: Set(TopicSettings.names).union(own.keys).sorted().map { name in
+                SettingDescription(
+                    name: name, value: settings.value(of: name) ?? own[name] ?? "",
+                    isSet: own[name] != nil)
+            })
     }
 }

@@ -3,6 +3,7 @@
 public import ClusterCore
 public import Disk
 public import Faults
+public import HostCore
 internal import Synchronization
 
 /// A server's locked data directory, before its broker is opened.
@@ -22,18 +23,14 @@ public final class ServerStore: Sendable {
     ///   ``Faults/ErrorCode/dataDirectoryUnusable``.
     public init(_ path: String, on fileSystem: any FileSystem) throws(Fault) {
         lock = try DataDirectory.lock(path, on: fileSystem)
-        directory = try DataDirectory(path, on: fileSystem)
+        directory = try DataDirectory(
+            path, on: fileSystem, newID: StoreID(rawValue: .random(in: 1 ... .max)))
         state = Mutex(try directory.readMembership())
         promised = Mutex(try directory.readPromise())
     }
 
     /// The store's id.
-    public var id: StoreID {
-        guard let id = StoreID(text: directory.storeID) else {
-            preconditionFailure("a store id has 32 digits")
-        }
-        return id
-    }
+    public var id: StoreID { directory.storeID }
 
     /// The cluster that the store belongs to; `nil` before it has founded or joined one.
     public var membership: StoreMembership? { state.withLock { $0 } }
@@ -79,104 +76,11 @@ public final class ServerStore: Sendable {
         try write(membership)
     }
 
-    /// Writes down that the cluster may record the present start, before it is asked to.
-    func beginRecording() throws(Fault) {
-        try changeLineage { $0.lineage.add($0.start) }
-    }
-
-    /// Notes a start of this server that the cluster has recorded.
-    func noteRecorded(_ start: StartID) throws(Fault) {
-        try changeLineage { $0.lineage.confirm(start) }
-    }
-
-    private func changeLineage(_ change: (inout StoreMembership) -> Void) throws(Fault) {
-        guard var membership else { return }
-        change(&membership)
-        if membership != self.membership { try write(membership) }
-    }
+    /// Notes the membership that the control plane has written.
+    func note(_ membership: StoreMembership) { state.withLock { $0 = membership } }
 
     private func write(_ membership: StoreMembership) throws(Fault) {
         try directory.write(membership)
         state.withLock { $0 = membership }
-    }
-}
-
-extension DataDirectory {
-    private var membershipPath: String { path + "/cluster.id" }
-
-    /// Reads `cluster.id`.
-    func readMembership() throws(Fault) -> StoreMembership? {
-        do throws(FileError) {
-            guard try fileSystem.status(of: membershipPath) != nil else { return nil }
-            let bytes = try fileSystem.open(membershipPath, .read)
-                .bytes(at: 0, count: StoreMembership.fileSizeMax)
-            let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-            guard let membership = StoreMembership(lines) else {
-                throw FileError(.read, membershipPath, code: 0, reason: .other)
-            }
-            return membership
-        } catch {
-            throw Fault(.dataDirectoryUnusable, error.description)
-        }
-    }
-
-    /// Replaces `cluster.id`.
-    func write(_ membership: StoreMembership) throws(Fault) {
-        try write(membership.lines, to: membershipPath)
-    }
-
-    private var promisePath: String { path + "/cluster.promise" }
-    private static let promiseHead = "cordwood-promise-1"
-
-    /// Reads `cluster.promise`: the head, and the store whose cluster this one joins.
-    func readPromise() throws(Fault) -> StoreID? {
-        do throws(FileError) {
-            guard try fileSystem.status(of: promisePath) != nil else { return nil }
-            let bytes = try fileSystem.open(promisePath, .read).bytes(at: 0, count: 256)
-            let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-            guard lines.count == 2, lines[0] == Self.promiseHead,
-                let founder = StoreID(text: String(lines[1]))
-            else { throw FileError(.read, promisePath, code: 0, reason: .other) }
-            return founder
-        } catch {
-            throw Fault(.dataDirectoryUnusable, error.description)
-        }
-    }
-
-    /// Creates `cluster.promise`.
-    func write(promise founder: StoreID) throws(Fault) {
-        try write([Self.promiseHead, founder.text], to: promisePath)
-    }
-
-    /// Replaces a file of lines.
-    ///
-    /// A server has to start on a full disk as well, so the file may take the room of the reserve.
-    private func write(_ lines: [String], to file: String) throws(Fault) {
-        let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
-        do throws(FileError) {
-            do throws(FileError) {
-                try replace(file, by: bytes)
-            } catch {
-                let reserve = DiskGuardian.reservePath(in: path)
-                guard error.reason == .noSpace, try fileSystem.status(of: reserve) != nil else {
-                    throw error
-                }
-                try fileSystem.remove(reserve)
-                try replace(file, by: bytes)
-            }
-        } catch {
-            throw Fault(error)
-        }
-    }
-
-    /// Replaces a file; a rename shows the new one only once it is complete.
-    private func replace(_ file: String, by bytes: [UInt8]) throws(FileError) {
-        let temporary = file + ".new"
-        if try fileSystem.status(of: temporary) != nil { try fileSystem.remove(temporary) }
-        let new = try fileSystem.open(temporary, .create)
-        try new.write(bytes, at: 0)
-        try new.sync()
-        try fileSystem.rename(temporary, to: file)
-        try fileSystem.syncDirectory(path)
     }
 }

@@ -46,7 +46,7 @@ public struct SegmentStorage: Sendable, Equatable {
 extension Broker {
     /// The topics with a partition that this server leads, sorted by name.
     public var topicFigures: [TopicFigures] {
-        catalog.withLock { $0.all }.compactMap { entry in
+        catalog.all.compactMap { entry in
             guard entry.partitions.contains(where: \.isLeading) else { return nil }
             return TopicFigures(entry.topic.name, Self.traffic(of: entry))
         }
@@ -56,14 +56,17 @@ extension Broker {
     static func traffic(of entry: Catalog.Entry) -> PartitionTraffic.Counts {
         entry.partitions.reduce(into: PartitionTraffic.Counts()) { $0 += $1.traffic.counts }
     }
+}
 
+extension PartitionQueries {
     /// Describes the partitions of a topic that this server leads.
     public func storage(ofTopic name: String) async throws(Fault) -> [PartitionStorage] {
-        guard let entry = catalog.withLock({ $0[name] }) else { throw noTopic(name) }
-        let leaderships = try await report().leaderships.filter { $0.topic == entry.topic.id }
+        let entry = try catalog.entry(name)
+        let leaderships = try await replicas.request(.listLeaderships).leaderships
+            .filter { $0.topic == entry.topic.id }
         let settings = entry.settings.values.logSettings
         return try leaderships.map { leadership throws(Fault) in
-            let partition = try partition(name, Int(leadership.partition))
+            let partition = try entry.partition(Int(leadership.partition))
             let snapshot = try partition.snapshot()
             return PartitionStorage(
                 number: partition.number, term: Term(leadership.term),

@@ -29,7 +29,7 @@ extension Broker {
 
     private func addPartitions(to page: inout MetricPage) {
         var counts = (queued: 0, damaged: 0, failed: 0, leaderless: 0)
-        for entry in catalog.withLock({ $0.all }) {
+        for entry in catalog.all {
             let traffic = Self.traffic(of: entry)
             let topic = [entry.topic.name]
             page.add(.recordsAppended, Double(traffic.recordsIn), topic)
@@ -39,7 +39,7 @@ extension Broker {
             for partition in entry.partitions {
                 if !hasLeader(partition, of: entry.topic) { counts.leaderless += 1 }
                 guard partition.isHere else { continue }
-                counts.queued += partition.inbox.withLock { $0.byteCount }
+                counts.queued += partition.queuedBytes
                 let labels = topic + ["\(partition.number)"]
                 let glance = partition.glance
                 page.add(.partitionLeader, glance.isLeading ? 1 : 0, labels)
@@ -64,22 +64,22 @@ extension Broker {
     }
 
     private func addReplicas(to page: inout MetricPage) async {
-        let servers = threads.cluster.servers
+        let servers = servers
         let connected = servers.isEmpty ? 1 : servers.count(where: \.isConnected)
         page.add(.servers, Double(connected), ["connected"])
         page.add(.servers, Double(max(0, servers.count - connected)), ["down"])
-        let clockError = threads.cluster.clocks.error(at: threads.clock.time) ?? 0
+        let clockError = view.read { $0.clocks }.error(at: replicas.disk.clock.time) ?? 0
         page.add(.clockError, Double(clockError) / 1000)
         let leaderships: [ServerReport.Leadership]
         do throws(Fault) {
-            leaderships = try await report().leaderships
+            leaderships = try await replicas.request(.listLeaderships).leaderships
         } catch {
             // The server is stopping.
             return
         }
         var lacking = 0
         for leadership in leaderships {
-            guard let entry = catalog.withLock({ $0[leadership.topic] }),
+            guard let entry = catalog[leadership.topic],
                 entry.topic.placements.indices.contains(Int(leadership.partition))
             else { continue }
             let wanted = entry.topic.placements[Int(leadership.partition)].wanted.servers.count
@@ -123,25 +123,6 @@ extension Broker {
             page.add(.diskSize, Double(space.total))
         } catch {
             // The disk guardian reports a disk that cannot be measured.
-        }
-    }
-}
-
-extension Partition {
-    /// The state of a partition at one moment.
-    struct Glance {
-        var snapshot: LogSnapshot?
-        var state: PartitionState
-        var isLeading: Bool
-        var isDamaged: Bool
-    }
-
-    var glance: Glance {
-        published.withLock { published in
-            Glance(
-                snapshot: published.snapshot, state: published.state,
-                isLeading: published.leadingTerm != nil,
-                isDamaged: !published.found.isEmpty || published.snapshot?.damages.isEmpty == false)
         }
     }
 }

@@ -172,6 +172,9 @@ public final class GroupCoordinator: Sendable {
     /// Whether this server runs the coordinator of a group at the moment.
     package func coordinates(_ group: String) -> Bool { coordinator(of: group) != nil }
 
+    /// Whether this server coordinates all groups for good, as a standalone one does.
+    package var coordinatesAll: Bool { layout == .folder }
+
     /// The coordinator of a group; `nil` if it is on another server, or on none at the moment.
     func coordinator(of group: String) -> PartitionCoordinator? {
         coordinator(ofPart: layout.part(of: group))

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import PartitionRuntime
+internal import Records
+internal import Replication
+internal import Synchronization
+internal import Threading
+
+
+/// Reports on this server, and collects the reports of the others.
+final class ServerReporter: Sendable {
+    /// The server's ports for clients, once it listens.
+    let clientPorts = Mutex<[ServerReport.ClientPort]>([])
+
+    private let settings: BrokerSettings
+    private let queries: PartitionQueries
+    private let access: AccessDirectory
+    /// The server's gossip, and the members that it shows; `nil` where there is none.
+    private let gossip: (any ServerGossip)?
+    private let members: ServerRegistry?
+
+    private var view: SharedView { queries.view }
+    private var disk: DiskContext { queries.replicas.disk }
+
+    init(
+        _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
+        clients: ClientTable, gossip: (any ServerGossip)?, members: ServerRegistry?
+    ) {
+        self.settings = settings
+        self.queries = queries
+        self.access = access
+        self.gossip = gossip
+        self.members = members
+        queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report) }
+        queries.peers.register(ReportCall.self) { [self] _ throws(Fault) in
+            ReportCall.Response(try await report())
+        }
+    }
+
+    /// Asks the servers of the cluster for their reports; returns within a second.
+    func survey() async -> ClusterSurvey {
+        let (connected, state) = view.read { ($0.reachable + [$0.own], $0.state) }
+        let (answers, continuation) = AsyncStream<(UInt32, ClusterSurvey.Answer?)>.makeStream()
+        for server in connected {
+            // Unstructured: a log thread that waits for its disk may answer much later.
+            Task { continuation.yield((server, await self.answer(of: server))) }
+        }
+        let limit = Task {
+            // Cancelled once all have answered.
+            try? await Task.sleep(for: ReportCall.timeout)
+            continuation.finish()
+        }
+        defer { limit.cancel() }
+        var survey = ClusterSurvey(
+            asker: view.own, cluster: state, connected: Set(connected), answers: [:],
+            members: members?.directory.members ?? [], clusterName: gossip?.status.cluster ?? "")
+        var waiting = Set(connected)
+        for await (server, answer) in answers {
+            survey.answers[server] = answer
+            waiting.remove(server)
+            if waiting.isEmpty { break }
+        }
+        return survey
+    }
+
+    /// A server's report; `nil` if there is none in time.
+    private func answer(of server: UInt32) async -> ClusterSurvey.Answer? {
+        let asked = disk.clock.now.rawValue
+        // The survey names servers without an answer.
+        guard let report = try? await queries.peers.call(server, ReportCall()).report else { return nil }
+        // Its clock was read in the middle, as far as is known.
+        let middle = asked + (disk.clock.now.rawValue - asked) / 2
+        return ClusterSurvey.Answer(report, clockLead: report.time - middle)
+    }
+
+    /// Asks all servers of the cluster for their clients; returns within a second.
+    func surveyClients() async -> [(server: UInt32, answer: Result<ClientReport, Fault>)] {
+        await withTaskGroup(of: (server: UInt32, answer: Result<ClientReport, Fault>).self) { group in
+            for server in view.read({ $0.others + [$0.own] }) {
+                group.addTask { (server, await self.clientReport(of: server)) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.server < $1.server }
+        }
+    }
+
+    private func clientReport(of server: UInt32) async -> Result<ClientReport, Fault> {
+        do throws(Fault) {
+            return .success(try await queries.peers.call(server, ClientsCall()).report)
+        } catch  where error.code == .invalidArgument {
+            return .failure(Fault(.invalidArgument, "it runs an earlier release, which does not tell"))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    /// This server's report on itself.
+    func report() async throws(Fault) -> ServerReport {
+        let leaderships = try await queries.replicas.request(.listLeaderships).leaderships
+        // The disk guardian reports a disk that cannot be measured.
+        let space = try? await self.space()
+        let (gossip, now) = (gossip?.status, view.now())
+        let (refusals, members) = view.read { ($0.refusals, $0.state.servers.map(\.store)) }
+        var report = ServerReport(
+            time: disk.clock.now.rawValue, disk: ServerReport.Disk(disk.state),
+            freeBytes: space?.free ?? 0, totalBytes: space?.total ?? 0,
+            lacksSeeds: gossip?.lacksSeeds ?? false,
+            gossipTrouble: gossip?.state == .failed ? gossip?.detail ?? "" : "",
+            leaderships: leaderships, failures: failures,
+            refusals: refusals.present(at: now, besides: members), oldCopies: refusals.oldCopies(at: now),
+            plaintext: settings.plaintext, key: access.ownKey ?? [], ruleFiles: access.ruleFiles,
+            clientPorts: clientPorts.withLock { $0 })
+        report.topicDefaults = settings.configuredDefaults.entries
+        return report
+    }
+
+    /// The size and the free space of the data directory's disk, in bytes.
+    func space() async throws(Fault) -> (total: UInt64, free: UInt64) {
+        try await disk.readers.run { [directory = disk.directory] () throws(Fault) in
+            do throws(FileError) {
+                let space = try directory.fileSystem.space(at: directory.path)
+                return (space.total, space.free)
+            } catch {
+                throw Fault(error)
+            }
+        }
+    }
+
+    /// The replicas here that take no records.
+    private var failures: [ServerReport.Failure] {
+        queries.catalog.all.flatMap(\.partitions).compactMap { partition in
+            let state = partition.glance.state
+            guard state == .failed || state == .readOnly else { return nil }
+            return ServerReport.Failure(
+                topic: partition.group.topic, partition: partition.group.partition,
+                reason: partition.withdrawal?.message ?? "some of its records are damaged")
+        }
+    }
+}
+
+extension ServerReport.Disk {
+    fileprivate init(_ state: DiskState) {
+        switch state {
+        case .ok: self = .hasRoom
+        case .low: self = .low
+        case .critical: self = .full
+        }
+    }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ControlCore
+internal import Faults
+internal import Synchronization
+internal import Threading
+
+
+/// The way to a server's ``ControlCore/ControlNode`` from other threads.
+final class ControlPlane: Sendable {
+    /// A command for the ``ControlThread``.
+    enum Command: Sendable {
+        case input(ControlInput)
+        /// Begins a request, or answers a peer call.
+        case request(@Sendable (ControlNode) -> Void)
+        /// The metadata log has new records, or another leader.
+        case metadataChanged
+        case stop
+    }
+
+    let queue = BlockingQueue<Command>()
+
+    /// Runs an operation of the control plane, and returns its result.
+    ///
+    /// A cancelled caller does not wait for it; the operation goes on.
+    func request<Value: Sendable>(
+        _ operation: @escaping @Sendable (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void
+    ) async throws(Fault) -> Value {
+        try await submit { node, reply in node.request(operation, reply: reply) }
+    }
+
+    /// Has the control plane answer a call of a server.
+    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async throws(Fault) -> [UInt8] {
+        try await submit { $0.answer(kind: kind, payload: payload, from: caller, reply: $1) }
+    }
+
+    private func submit<Value: Sendable>(
+        _ begin: @escaping @Sendable (ControlNode, @escaping Completion<Value>) -> Void
+    ) async throws(Fault) -> Value {
+        let reply = Reply<Value>()
+        guard queue.push(.request { begin($0, reply.deliver) }) else { throw .stopping }
+        return try await reply.value()
+    }
+}
+
+/// The result of a request, on its way to the task that waits for it.
+private final class Reply<Value: Sendable>: Sendable {
+    private let waiter = Waiter()
+    private let stored = Mutex<Value?>(nil)
+
+    func deliver(_ result: Result<Value, Fault>) {
+        waiter.wake(result.map { value in stored.withLock { $0 = value } })
+    }
+
+    func value() async throws(Fault) -> Value {
+        try await waiter.wait()
+        guard let value = stored.withLock({ $0 }) else { preconditionFailure("a reply without a value") }
+        return value
+    }
+}

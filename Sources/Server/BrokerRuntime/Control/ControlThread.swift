@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Coordinators
+internal import DequeModule
+internal import Faults
+internal import HostCore
+internal import Logging
+internal import PartitionRuntime
+internal import Records
+internal import Replication
+internal import Threading
+
+
+/// The thread that owns the ``ControlCore/ControlNode``: passes it inputs and performs its outputs.
+///
+/// It blocks while replicas are opened, and never waits for another server.
+///
+/// `@unchecked Sendable`: the opener of the broker runs the first turn, then hands the object to the
+/// thread and drops it.
+final class ControlThread: @unchecked Sendable {
+    /// The parts on which the outputs act.
+    struct Parts {
+        var control: ControlPlane
+        var view: SharedView
+        var store: ServerStore
+        var replicas: ReplicaManager
+        /// This server's replica of the metadata log.
+        var metadata: Partition
+        var catalog: Catalog
+        var access: AccessDirectory
+        var groups: GroupCoordinator
+        var peers: PeerRouter
+        var logger: Logger
+    }
+
+    private let node: ControlNode
+    private let parts: Parts
+    /// Whether the metadata log will tell of new records.
+    private var isWatching = false
+
+    private var queue: BlockingQueue<ControlPlane.Command> { parts.control.queue }
+    private var clock: BrokerClock { parts.replicas.disk.clock }
+
+    /// Applies the metadata log, and opens the replicas that it assigns to this server.
+    ///
+    /// Blocks.
+    init(_ settings: ControlSettings, _ parts: Parts) throws(Fault) {
+        self.parts = parts
+        node = try ControlNode(
+            settings, directory: parts.store.directory, metadata: parts.metadata.snapshot(),
+            now: parts.replicas.disk.clock.time, seed: .random(in: 0 ... .max))
+        // A server without others is judged by nobody.
+        if node.isAlone || !settings.layout.hasPeers { parts.replicas.release() }
+        parts.access.follow(node.view.state)
+        endTurn()
+    }
+
+    /// Works until ``ControlPlane/Command/stop``.
+    func run() {
+        var isStopping = false
+        while !isStopping {
+            let idle = node.idleMilliseconds - (clock.monotonic() - node.now.milliseconds)
+            let commands = queue.takeAll(waiting: Int(max(0, min(idle, 1000))))
+            for case .metadataChanged in commands { isWatching = false }
+            node.now = clock.time
+            // A turn of its own, so that the network knows the latest servers when it judges callers.
+            if follow() { endTurn(runningTimers: false) }
+            for command in commands {
+                switch command {
+                case .input(let input): node.receive(input)
+                case .request(let begin): begin(node)
+                case .metadataChanged: break
+                case .stop: isStopping = true
+                }
+            }
+            endTurn()
+        }
+        node.stop(because: .stopping)
+        queue.close()
+        for case .request(let begin) in queue.takeAll(waiting: 0) { begin(node) }
+        endTurn()
+    }
+
+    /// Passes new records of the metadata log to the node, and watches for more.
+    ///
+    /// - Returns: Whether there were any.
+    private func follow() -> Bool {
+        let before = node.nextOffset
+        do throws(Fault) {
+            let snapshot = try parts.metadata.snapshot()
+            node.follow(snapshot)
+            if !isWatching {
+                let watch = RecordsWatch { [queue] in queue.push(.metadataChanged) }
+                isWatching = try parts.metadata.watch(watch, beyond: snapshot.highWatermark)
+                if !isWatching { queue.push(.metadataChanged) }
+            }
+        } catch {
+            // The log has failed, which its shard reports. It may be reopened by a later turn.
+        }
+        return node.nextOffset != before
+    }
+
+    private func endTurn(runningTimers: Bool = true) {
+        for output in runningTimers ? node.endTurn() : node.takeOutputs() { perform(output) }
+    }
+
+    private func perform(_ output: ControlOutput) {
+        switch output {
+        case .view(let change):
+            parts.view.apply(change)
+            if case .state(let state) = change { parts.access.follow(state) }
+        case .topicsDeleted(let topics):
+            parts.catalog.remove(topics)
+            for topic in topics { parts.groups.topicDeleted(topic.id.number) }
+        case .replicas(let command): parts.replicas.perform(command)
+        case .topicsChanged(let topics): parts.catalog.show(topics, from: parts.replicas)
+        case .ask(let request, let ticket):
+            parts.replicas.request(request) { [queue] in queue.push(.input(.responded(ticket, $0))) }
+        case .metadata(let command): perform(command)
+        case .call(let server, let kind, let payload, let timeout, let ticket):
+            // Unstructured: this thread never waits for another server.
+            Task { [queue, peers = parts.peers] in
+                let result = await peers.call(server, kind, payload, timeout: timeout)
+                queue.push(.input(.called(ticket, result)))
+            }
+        case .tell(let servers, let note):
+            let (kind, payload) = note.encoded
+            for server in servers { parts.peers.link.tell(server, kind: kind, payload: payload) }
+        case .peers(let peers, let lost, let lastServer):
+            parts.peers.link.refuse(lost)
+            parts.peers.link.setPeers(peers, lastServer: lastServer)
+        case .membership(let membership): parts.store.note(membership)
+        case .log(let notice): log(notice)
+        case .reply(let reply): reply()
+        }
+    }
+
+    private func perform(_ command: MetadataCommand) {
+        let log = parts.metadata
+        switch command {
+        case .append(let batch, let term, let ticket):
+            log.append(batch, inTerm: term) { [queue] result in
+                let end = result.map { $0.baseOffset.advanced(by: $0.recordCount) }
+                queue.push(.input(.committed(ticket, end)))
+            }
+        case .confirm(let ticket):
+            log.confirmLeadership { [queue] result in
+                queue.push(.input(.committed(ticket, result.map { log.highWatermark })))
+            }
+        case .deleteRecords(let offset): log.deleteRecords(before: offset) { _ in }
+        case .rebuildIndex(let segment): log.rebuildIndex(of: segment)
+        }
+    }
+
+    private func log(_ notice: ControlNotice) {
+        let level: Logger.Level =
+            switch notice.level {
+            case .debug: .debug
+            case .notice: .notice
+            case .warning: .warning
+            case .error: .error
+            }
+        let fields = notice.fields.map { ($0.key, Logger.MetadataValue.string($0.value)) }
+        parts.logger.log(level: level, "\(notice.message)", metadata: Logger.Metadata(fields) { $1 })
+    }
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import Replication
+internal import Synchronization
+
+
+/// Sends calls to servers, and passes the calls of servers to their handlers.
+///
+/// A call to this server goes directly to its handler. Any thread may call.
+final class PeerRouter: Sendable {
+    private typealias Handler = @Sendable ([UInt8]) async -> Result<[UInt8], Fault>
+
+    /// The link of a standalone server.
+    private struct NoLink: ClusterLink {
+        func setPeers(_ peers: [PeerServer]) {}
+        func send(_ message: NodeMessage) {}
+        func tell(_ server: UInt32, kind: UInt16, payload: [UInt8]) {}
+
+        func call(
+            _ server: UInt32, kind: UInt16, payload: [UInt8], timeout: Duration
+        ) async throws(Fault) -> [UInt8] { throw Fault(.unreachable, "this server has no cluster") }
+    }
+
+    let link: any ClusterLink
+    private let own: UInt32
+    private let control: ControlPlane
+    private let handlers = Mutex<[UInt16: Handler]>([:])
+
+    init(own: UInt32, link: (any ClusterLink)?, control: ControlPlane) {
+        self.own = own
+        self.link = link ?? NoLink()
+        self.control = control
+    }
+
+    /// Sets the handler of a call; the control plane answers all kinds without one.
+    func register<Call: PeerCall>(
+        _ type: Call.Type, _ handler: @escaping @Sendable (Call) async throws(Fault) -> Call.Response
+    ) {
+        let erased: Handler = { payload in
+            do throws(Fault) {
+                return .success(try await handler(Call.request(payload)).encoded)
+            } catch {
+                return .failure(error)
+            }
+        }
+        let earlier = handlers.withLock { $0.updateValue(erased, forKey: Call.kind.rawValue) }
+        precondition(earlier == nil, "two handlers of \(Call.kind)")
+    }
+
+    /// Drops the handlers, which retain the parts that retain this router.
+    func close() { handlers.withLock { $0 = [:] } }
+
+    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async -> Result<[UInt8], Fault> {
+        if let handler = handlers.withLock({ $0[kind] }) { return await handler(payload) }
+        do throws(Fault) {
+            return .success(try await control.answer(kind: kind, payload: payload, from: caller))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    func call<Call: PeerCall>(_ server: UInt32, _ call: Call) async throws(Fault) -> Call.Response {
+        let result = await self.call(server, Call.kind, call.encoded, timeout: Call.timeout)
+        return try Call.response(result.get(), of: server)
+    }
+
+    func call(
+        _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration
+    ) async -> Result<[UInt8], Fault> {
+        guard server != own else {
+            return await answer(kind: kind.rawValue, payload: payload, from: PeerCaller())
+        }
+        do throws(Fault) {
+            return .success(
+                try await link.call(server, kind: kind.rawValue, payload: payload, timeout: timeout))
+        } catch {
+            return .failure(error)
+        }
+    }
+}
