@@ -20,6 +20,8 @@ extension [TopicOverride] {
 
     /// These overrides after setting some and resetting others, sorted by name.
     ///
+    /// New values are in their plain form.
+    ///
     /// - Throws: ``Faults/ErrorCode/unknownSetting``, ``Faults/ErrorCode/invalidSetting``.
     public func changed(
         set: [TopicOverride], reset: [String]
@@ -32,7 +34,7 @@ extension [TopicOverride] {
             try trial.set(name, to: "")
         }
         for override in set { try trial.set(override.name, to: override.value) }
-        return merged(set: set, reset: reset)
+        return merged(set: TopicSettingDefinition.normalized(set), reset: reset)
     }
 
     /// These overrides after a change, without checks of names and values.

@@ -3,6 +3,8 @@
 public import Faults
 
 /// A topic's settings, with Kafka's names where Kafka has them.
+///
+/// ``TopicSettingDefinition`` has the range and the description of each.
 public struct TopicSettings: Sendable, Equatable {
     /// The guarantee of an acknowledgement; see docs/durability.md.
     public enum Durability: Sendable, Equatable {
@@ -12,6 +14,26 @@ public struct TopicSettings: Sendable, Equatable {
         case interval(milliseconds: Int)
         /// The records are in the page cache; the operating system decides when to write them.
         case os
+
+        /// Converts the plain form, such as `interval(1000)`.
+        init?(plain text: String) {
+            switch text {
+            case "fsync": self = .fsync
+            case "os": self = .os
+            default:
+                guard let interval = Int(text.filter(\.isNumber)) else { return nil }
+                self = .interval(milliseconds: interval)
+            }
+        }
+
+        /// The plain form.
+        var text: String {
+            switch self {
+            case .fsync: "fsync"
+            case .interval(let milliseconds): "interval(\(milliseconds))"
+            case .os: "os"
+            }
+        }
     }
 
     /// The source of the records' timestamps.
@@ -29,31 +51,31 @@ public struct TopicSettings: Sendable, Equatable {
         case uncompressed, gzip, snappy, lz4, zstd
     }
 
-    /// `durability`: `fsync`, `interval(MILLISECONDS)` or `os`.
+    /// `durability`.
     public var durability: Durability = .fsync
-    /// `segment.bytes`: 1 MiB to 2 GiB.
+    /// `segment.bytes`.
     public var segmentBytes: Int = 128 << 20
-    /// `segment.ms`: 1 s and more.
+    /// `segment.ms`.
     public var segmentMilliseconds: Int64 = 7 * 86_400_000
-    /// `retention.ms`: -1 for ever.
+    /// `retention.ms`; -1 for no limit.
     public var retentionMilliseconds: Int64 = -1
-    /// `retention.bytes`: -1 for all.
+    /// `retention.bytes`; -1 for no limit.
     public var retentionBytes: Int64 = -1
-    /// `max.message.bytes`: 1 KiB to 64 MiB, of an encoded batch.
+    /// `max.message.bytes`, the limit of an encoded batch.
     public var messageBytesMax: Int = 1 << 20
 
-    /// `message.timestamp.type`: `CreateTime` or `LogAppendTime`.
+    /// `message.timestamp.type`.
     public var timestampType: TimestampType = .createTime
-    /// `compression.type`: `producer`, `uncompressed`, or the codec that compresses all batches.
+    /// `compression.type`.
     public var compression: Compression = .producer
 
-    /// `min.insync.replicas`: 1 to 4.
+    /// `min.insync.replicas`.
     ///
     /// A statement without effect: an acknowledged record is on a majority of the replicas, and the
     /// server refuses topics whose majority is smaller.
     public var insyncReplicasMin: Int = 1
 
-    /// `replicas`: `auto`, or 1 to 7.
+    /// `replicas`.
     ///
     /// Kafka's clients see it as the replication factor, so it is not among the ``names``.
     public var replicas: ReplicaCount = .auto
@@ -61,116 +83,32 @@ public struct TopicSettings: Sendable, Equatable {
     /// The default settings.
     public init() {}
 
-    /// The largest value of a setting as text, in bytes; an event has up to 64 KiB for it.
-    private static let valueSizeMax = 32 << 10
+    /// The names of the settings that have an effect and a configurable default, sorted.
+    public static let names = TopicSettingDefinition.all.filter { $0.role == .configurable }
+        .map(\.name)
 
-    /// The names of all settings but `replicas`, sorted.
-    public static let names = [
-        "compression.type", "durability", "max.message.bytes", "message.timestamp.type",
-        "retention.bytes", "retention.ms", "segment.bytes", "segment.ms",
-    ]
+    /// Settings of Kafka's that have one fixed value for every topic, sorted by name.
+    ///
+    /// Requests may state them with that value, so that topic definitions for Kafka need no
+    /// changes, and tools may write out all settings. Any other value is refused, except for
+    /// ``insyncReplicasMin``.
+    public static let facts = TopicSettingDefinition.all.filter { $0.role == .compatibility }
+        .map { TopicOverride(name: $0.name, value: $0.defaultValue) }
 
-    /// The value of a setting, as text.
+    /// The value of a setting in its plain form: a decimal number or a word.
     public func value(of name: String) -> String? {
-        switch name {
-        case "durability":
-            switch durability {
-            case .fsync: "fsync"
-            case .interval(let milliseconds): "interval(\(milliseconds))"
-            case .os: "os"
-            }
-        case "segment.bytes": "\(segmentBytes)"
-        case "segment.ms": "\(segmentMilliseconds)"
-        case "retention.ms": "\(retentionMilliseconds)"
-        case "retention.bytes": "\(retentionBytes)"
-        case "max.message.bytes": "\(messageBytesMax)"
-        case "message.timestamp.type": timestampType.rawValue
-        case "compression.type": compression.rawValue
-        case "min.insync.replicas": "\(insyncReplicasMin)"
-        case ClusterState.Topic.replicasSetting: replicas.text
-        default: Self.fact(name)
-        }
+        TopicSettingDefinition.named(name)?.field.read(self)
     }
 
-    /// Sets a setting from text.
+    /// Sets a setting from text, such as `1048576`, `1MiB`, `1Mi` or `1.048576e+06`.
     ///
     /// - Throws: ``Faults/ErrorCode/unknownSetting``, ``Faults/ErrorCode/invalidSetting``.
     public mutating func set(_ name: String, to value: String) throws(Fault) {
-        guard value.utf8.count <= Self.valueSizeMax else {
-            throw Fault(
-                .invalidSetting,
-                "the value of \(TopicName.quoted(name)) has \(value.utf8.count) bytes, "
-                    + "the limit is \(Self.valueSizeMax)")
-        }
-        switch name {
-        case "durability": durability = try Self.durability(value)
-        case "segment.bytes":
-            segmentBytes = Int(try Self.integer(name, value, in: 1 << 20...2 << 30))
-        case "segment.ms":
-            segmentMilliseconds = try Self.integer(name, value, in: 1000...Int64.max)
-        case "retention.ms":
-            retentionMilliseconds = try Self.integer(name, value, in: -1...Int64.max)
-        case "retention.bytes":
-            retentionBytes = try Self.integer(name, value, in: -1...Int64.max)
-        case "max.message.bytes":
-            messageBytesMax = Int(try Self.integer(name, value, in: 1024...64 << 20))
-        case "message.timestamp.type": timestampType = try Self.word(name, value)
-        case "compression.type": compression = try Self.word(name, value)
-        case "min.insync.replicas":
-            insyncReplicasMin = Int(try Self.integer(name, value, in: 1...4))
-        case ClusterState.Topic.replicasSetting:
-            let count = Int64(ReplicaSet.countMax)
-            replicas =
-                value == ReplicaCount.auto.text
-                ? .auto : .fixed(Int(try Self.integer(name, value, in: 1...count)))
-        default:
-            if let fact = Self.fact(name) {
-                guard let reason = Self.refusal(of: value, for: name) else { return }
-                throw Fault(
-                    .invalidSetting,
-                    "\(name) can only be \(fact.isEmpty ? "empty" : fact), "
-                        + "not \(TopicName.quoted(value)): \(reason)")
-            }
+        guard let definition = TopicSettingDefinition.named(name) else {
             throw Fault(
                 .unknownSetting, "there is no topic setting \(TopicName.quoted(name))",
                 hint: "use one of: " + Self.names.joined(separator: ", "))
         }
-    }
-
-    private static func durability(_ value: String) throws(Fault) -> Durability {
-        if value == "fsync" { return .fsync }
-        if value == "os" { return .os }
-        if value.hasPrefix("interval("), value.hasSuffix(")"),
-            let milliseconds = Int(value.dropFirst(9).dropLast()), milliseconds >= 1,
-            milliseconds <= 3_600_000
-        {
-            return .interval(milliseconds: milliseconds)
-        }
-        throw Fault(
-            .invalidSetting,
-            "durability must be fsync, os or interval(1…3600000), not \(TopicName.quoted(value))")
-    }
-
-    private static func word<Value: RawRepresentable<String> & CaseIterable>(
-        _ name: String, _ value: String
-    ) throws(Fault) -> Value {
-        guard let word = Value(rawValue: value) else {
-            let words = Value.allCases.map(\.rawValue).joined(separator: ", ")
-            throw Fault(
-                .invalidSetting, "\(name) must be one of \(words), not \(TopicName.quoted(value))")
-        }
-        return word
-    }
-
-    private static func integer(
-        _ name: String, _ value: String, in range: ClosedRange<Int64>
-    ) throws(Fault) -> Int64 {
-        guard let number = Int64(value), range.contains(number) else {
-            let end = range.upperBound == Int64.max ? "" : "\(range.upperBound)"
-            throw Fault(
-                .invalidSetting,
-                "\(name) must be \(range.lowerBound)…\(end), not \(TopicName.quoted(value))")
-        }
-        return number
+        definition.field.write(try definition.plain(value), &self)
     }
 }

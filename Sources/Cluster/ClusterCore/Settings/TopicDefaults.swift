@@ -86,10 +86,10 @@ public struct TopicDefaults: Sendable, Equatable {
 
     /// An entry in the spelling of ``entries``, so that equal values compare equal.
     private static func normalized(_ entry: TopicOverride) -> TopicOverride {
-        var settings = EffectiveSettings(TopicSettings())
-        settings.apply([entry])
-        let value = settings.values.value(of: entry.name) ?? Int(entry.value).map { "\($0)" }
-        return TopicOverride(name: entry.name, value: value ?? entry.value)
+        guard entry.name == partitionsName, let count = partitionCount(entry.value) else {
+            return TopicSettingDefinition.normalized([entry])[0]
+        }
+        return TopicOverride(name: entry.name, value: "\(count)")
     }
 
     private static func check(_ name: String) throws(Fault) {
@@ -113,6 +113,8 @@ public struct TopicDefaults: Sendable, Equatable {
     }
 
     private static func partitionCount(_ text: String) -> Int? {
-        Int(text).flatMap { (1...ClusterState.Topic.partitionCountMax).contains($0) ? $0 : nil }
+        Quantity.integer(text).flatMap {
+            (1...Int64(ClusterState.Topic.partitionCountMax)).contains($0) ? Int($0) : nil
+        }
     }
 }

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The values that a topic setting takes, and their spellings.
+///
+/// Each value has one plain form, which is stored: a decimal number or an exact word. Every release
+/// parses that form.
+enum TopicSettingValues: Sendable {
+    /// Bytes; a lower bound of -1 stands for no limit.
+    case size(ClosedRange<Int64>)
+    /// Milliseconds; a lower bound of -1 stands for no limit.
+    case duration(ClosedRange<Int64>)
+    /// A number, or a word in its place.
+    case count(ClosedRange<Int64>, or: String? = nil)
+    case words([String])
+    /// `fsync`, `os`, or `interval(…)` with milliseconds in this range.
+    case durability(ClosedRange<Int64>)
+    /// Values that all stand for the server's only behaviour, and the reason for refusing others.
+    case fixed([String], reason: String)
+
+    /// The plain form of a value; `nil` if it is invalid.
+    func plain(_ text: String) -> String? {
+        switch self {
+        case .size(let range):
+            return Self.plain(Quantity.integer(text) ?? Quantity.bytes(text), in: range)
+        case .duration(let range):
+            let number = Quantity.integer(text) ?? Quantity.milliseconds(text, isBareAllowed: true)
+            return Self.plain(number, in: range)
+        case .count(let range, let word):
+            return text.lowercased() == word ? word : Self.plain(Quantity.integer(text), in: range)
+        case .words(let words):
+            return words.first { $0.lowercased() == text.lowercased() }
+        case .durability(let range):
+            guard text.lowercased().hasPrefix("interval("), text.hasSuffix(")") else {
+                return Self.words(["fsync", "os"]).plain(text)
+            }
+            let interval = String(text.dropFirst("interval(".count).dropLast())
+            return Self.duration(range).plain(interval).map { "interval(\($0))" }
+        case .fixed(let values, _):
+            return Self.words(values).plain(Quantity.integer(text).map { "\($0)" } ?? text)
+        }
+    }
+
+    /// A plain value with the unit that people would write.
+    func readable(_ plain: String) -> String {
+        guard let number = Int64(plain), number >= 0 else { return plain }
+        return switch self {
+        case .size: Quantity.text(bytes: number)
+        case .duration: Quantity.text(milliseconds: number)
+        case .count, .words, .durability, .fixed: plain
+        }
+    }
+
+    /// The valid values for people, such as `size, 1MiB to 2GiB`.
+    var text: String {
+        switch self {
+        case .size(let range): "size, \(bounds(range))"
+        case .duration(let range): "duration or milliseconds, \(bounds(range))"
+        case .count(let range, let word):
+            "number, \(bounds(range))" + (word.map { ", or \($0)" } ?? "")
+        case .words(let words): "one of \(words.joined(separator: ", "))"
+        case .durability(let range):
+            "fsync, interval(duration or milliseconds) up to "
+                + "\(Quantity.text(milliseconds: range.upperBound)), or os"
+        case .fixed(let values, _): values[0].isEmpty ? "empty" : values[0]
+        }
+    }
+
+    /// The message that refuses a value of a setting.
+    func refusal(of value: String, for name: String) -> String {
+        let value = TopicName.quoted(value)
+        guard case .fixed(_, let reason) = self else {
+            return "\(name) cannot be \(value); valid values: \(text)"
+        }
+        return "\(name) can only be \(text), not \(value): \(reason)"
+    }
+
+    private func bounds(_ range: ClosedRange<Int64>) -> String {
+        readable("\(max(0, range.lowerBound))")
+            + (range.upperBound == .max ? " or more" : " to \(readable("\(range.upperBound)"))")
+            + (range.lowerBound < 0 ? ", or -1" : "")
+    }
+
+    private static func plain(_ number: Int64?, in range: ClosedRange<Int64>) -> String? {
+        number.flatMap { range.contains($0) ? "\($0)" : nil }
+    }
+}
