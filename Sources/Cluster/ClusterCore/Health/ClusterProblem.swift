@@ -30,6 +30,12 @@ public struct ClusterProblem: Sendable, Equatable {
         case defaultsDiffer = "defaults-differ"
         /// Topics have stored settings that this release does not support.
         case unsupportedSettings = "unsupported-settings"
+        /// Settings of the servers do not work together.
+        case settingsDiffer = "settings-differ"
+        /// Several servers advertise one address to clients.
+        case sameAddress = "same-address"
+        /// A server advertises no address to clients, or a local one, unlike other servers.
+        case unreachableAddress = "unreachable-address"
         /// Two servers have the same `node.id`.
         case sameName = "same-name"
         /// A server waits until the cluster admits it.

@@ -22,6 +22,7 @@ internal import Bytes
 ///      …  list of bytes: SHA-256 of the files with its own access rules, or empty
 ///      …  list of client ports: text name, u8 1 if it requires authentication
 ///      …  settings: the topic defaults of its configuration
+///      …  settings: those of its configuration that must agree across the cluster
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -66,6 +67,8 @@ extension ServerReport {
             bytes.append(port.requiresAuthentication ? 1 : 0)
         }
         bytes.appendSettings(topicDefaults ?? [])
+        bytes.appendSettings(
+            sharedSettings.map { TopicOverride(name: $0.name, value: $0.value.shortened) })
         return bytes
     }
 
@@ -110,6 +113,7 @@ extension ServerReport {
             clientPorts = reader.isAtEnd ? [] : try reader.clientPorts()
             let defaults = reader.isAtEnd ? [] : try reader.settings()
             topicDefaults = defaults.isEmpty ? nil : defaults
+            sharedSettings = reader.isAtEnd ? [] : try reader.settings()
         } catch {
             return nil
         }

@@ -123,6 +123,9 @@ public struct ServerReport: Sendable, Equatable {
     public var clientPorts: [ClientPort]
     /// The ``TopicDefaults/entries`` of the server's configuration; `nil` from an earlier release.
     public var topicDefaults: [TopicOverride]?
+    /// The server's values of the settings that must agree across a cluster; empty from an earlier
+    /// release.
+    public var sharedSettings: [TopicOverride] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)
