@@ -43,6 +43,10 @@ public struct BrokerSettings: Sendable, Equatable {
     public var usesDistinguishedNames = false
     /// How clients may connect without TLS, for reports.
     public var plaintext: ServerReport.Plaintext = .refused
+    /// The settings that must agree across a cluster, for reports.
+    public var sharedSettings = SharedSettings()
+    /// The feature level above which the cluster is not raised while this server is a member.
+    public var featureLevelMax: UInt16 = .max
     /// The settings of the consumer group coordinator.
     public var groups: GroupSettings = .init()
     /// Least growth of the group log, in bytes, before a new snapshot of its state.

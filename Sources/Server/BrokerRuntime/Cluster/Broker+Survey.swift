@@ -98,6 +98,7 @@ extension Broker {
             plaintext: settings.plaintext, key: keys.withLock { $0 }?.own() ?? [],
             ruleFiles: ruleFiles.withLock { $0 }, clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
+        report.sharedSettings = settings.sharedSettings.values
         return report
     }
 
