@@ -275,7 +275,8 @@ extension Broker {
     }
 
     static func sorted(_ settings: [String: String]) -> [TopicOverride] {
-        settings.map { TopicOverride(name: $0.key, value: $0.value) }
+        TopicSettingDefinition
+            .normalized(settings.map { TopicOverride(name: $0.key, value: $0.value) })
             .sorted { $0.name < $1.name }
     }
 }
