@@ -14,6 +14,7 @@ import typing
 
 from load import SECONDS
 from network import CLIENT
+from server import eventually
 
 # What a server's clock may differ by, in seconds: less and more than the minute that servers tolerate, but
 # less than records and committed offsets are kept by default.
@@ -232,12 +233,15 @@ def members(cluster, fault):
 
 
 def wipe(cluster, fault):
-    """The server's disk is lost, and a new server joins with an empty one. Until the replicas are replaced,
-    the other disks may have the only copies, so that none of them may be lost before."""
+    """The server's disk is lost, and a new server joins with an empty one.
+
+    The cluster has to tolerate that first: the founder is the only voter of the first partitions until the
+    others have caught up, and after an earlier loss the remaining disks may have the only copies."""
     cluster.wait_until_drained()
-    cluster.wait_until_in_sync()
-    host = cluster.hosts[fault.victim]
-    host.crash()
+    # The victim itself may have been removed meanwhile.
+    host = cluster.hosts.get(fault.victim) or cluster.hosts[min(cluster.hosts)]
+    eventually(lambda: cluster.crash_if_dispensable(host), SECONDS,
+               f"that the cluster tolerates the loss of {host.name}")
     time.sleep(fault.seconds)
     cluster.replace(host)
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Servers that form a cluster, each on a host and a disk of its own. One host more is spare."""
 
-import contextlib
 import pathlib
 import shutil
 import subprocess
@@ -16,7 +15,7 @@ from clocks import Clock
 from disks import Disk
 from load import CONNECTION, SECONDS
 from network import Network
-from server import Server, eventually
+from server import Server, environment, eventually
 
 SERVERS = 3
 
@@ -89,6 +88,8 @@ class Cluster:
         self.topics = []
         # Servers that are drained, by name: their host, or None if that has another server already.
         self.leaving = {}
+        # The last failed call at each host, for the report of a failed run.
+        self.refusals = {}
 
     def start(self):
         for number in self.network.hosts:
@@ -114,6 +115,30 @@ class Cluster:
         host.start(SECONDS)
         eventually(lambda: all(host.name in self.names(other) for other in self.hosts.values()),
                    SECONDS, f"that all servers know {host.name}")
+
+    def crash_if_dispensable(self, host):
+        """Kills a server, and returns whether the cluster loses nothing if it never comes back. Otherwise
+        the server is started again.
+
+        The status does not tell how many servers vote on the metadata log. The preview of a recovery
+        does, but only for a server that is down."""
+        eventually(self.allows_restart, SECONDS, "that the cluster can do without one server")
+        host.crash()
+        others = [other for other in self.hosts.values() if other is not host]
+        request = clusters.RecoverClusterRequest(lost_servers=[host.name], confirmed=False)
+        losses = eventually(lambda: self.ask("RecoverCluster", request, *others), SECONDS,
+                            f"that the cluster tells what is lost without {host.name}")
+        if not losses.controller and not losses.partitions:
+            return True
+        host.start(SECONDS)
+        # Leaders change their voters once a second, so that a kill right away would prevent it again.
+        time.sleep(3)
+        return False
+
+    def allows_restart(self):
+        """Whether all partitions, internal ones too, have their voters, with all records."""
+        status = self.ask("GetClusterStatus", clusters.GetClusterStatusRequest())
+        return status and status.restart_allowed and not status.under_replicated_partitions
 
     def replace(self, host):
         """Lets a host whose server has lost its disk join as a new server, and drains the lost one."""
@@ -150,9 +175,23 @@ class Cluster:
     def ask(self, method, request, *hosts):
         """The first answer of these servers, or of any, to a call of the cluster's operator."""
         for host in hosts or self.hosts.values():
-            with contextlib.suppress(grpc.RpcError), grpc.insecure_channel(host.address) as channel:
-                return getattr(Client(channel).cluster, method)(request, timeout=5)
+            try:
+                with grpc.insecure_channel(host.address) as channel:
+                    return getattr(Client(channel).cluster, method)(request, timeout=5)
+            except grpc.RpcError as error:
+                self.refusals[host.number] = (
+                    time.monotonic(), f"{method}: {error.code().name}: {error.details()}")
         return None
+
+    def describe(self):
+        """The last refusal of each server and the cluster's status, which explain a failed wait."""
+        lines = [f"last refusal of server {number}, {time.monotonic() - moment:.0f} s ago: {text}"
+                 for number, (moment, text) in sorted(self.refusals.items())]
+        addresses = ",".join(f"{self.network.address(number)}:8400" for number in self.hosts)
+        status = subprocess.run(
+            [self.binary, "cluster", "status", "--server", addresses, "--timeout", "10s"], text=True,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment({}))
+        return "\n".join([*lines, "cordwood cluster status:", status.stdout.rstrip()])
 
     @property
     def kafka(self):

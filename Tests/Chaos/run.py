@@ -194,6 +194,7 @@ def main():
         if violations:
             # Before anything else can fail.
             print("\n".join(["", *violations[:20], "", f"repeat with: {command}"]), flush=True)
+            print(f"\n{cluster.describe()}\n", flush=True)
         if violations or arguments.keep:
             # The script removes its own temporary folder.
             folder = os.environ.get("CHAOS_FOLDER", tempfile.gettempdir())
