@@ -13,6 +13,9 @@ from load import SECONDS, Writer
 
 # For one attempt: long for a busy server, short for one that was cut off.
 CALL_SECONDS = 10
+# The errors that another server or a later moment mends.
+PASSING = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED,
+           grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED)
 
 
 class Caller(Writer):
@@ -22,8 +25,7 @@ class Caller(Writer):
 
     def __init__(self, cluster, topic, partitions):
         super().__init__(cluster, topic, partitions)
-        addresses = [f"{cluster.network.address(number)}:8400" for number in cluster.network.hosts]
-        self.servers = itertools.cycle(addresses)
+        self.servers = itertools.cycle(cluster.grpc.split(","))
 
     def run(self):
         with contextlib.ExitStack() as channels:
@@ -42,15 +44,13 @@ class Caller(Writer):
         self.client = Client(self.channels.enter_context(grpc.insecure_channel(next(self.servers))))
 
     def repeat(self, call):
-        """Calls until there is an answer. Only what another server or a later moment mends may fail."""
+        """Calls until there is an answer. Only passing errors may occur."""
         deadline = time.monotonic() + SECONDS
         while True:
             try:
                 return call()
             except grpc.RpcError as error:
-                if time.monotonic() > deadline or error.code() not in (
-                        grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED,
-                        grpc.StatusCode.ABORTED, grpc.StatusCode.RESOURCE_EXHAUSTED):
+                if time.monotonic() > deadline or error.code() not in PASSING:
                     raise
             time.sleep(0.05)
             self.turn()

@@ -197,6 +197,14 @@ class Cluster:
     def kafka(self):
         return ",".join(f"{self.network.address(number)}:9092" for number in self.network.hosts)
 
+    @property
+    def grpc(self):
+        return ",".join(f"{self.network.address(number)}:8400" for number in self.network.hosts)
+
+    def running(self):
+        """The servers in use that have started at least once. Any thread may call."""
+        return [host for host in list(self.hosts.values()) if host.kafka]
+
     def admin(self):
         return AdminClient({"bootstrap.servers": self.kafka, **CONNECTION})
 

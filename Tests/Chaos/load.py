@@ -186,6 +186,7 @@ class Member(Client):
         super().__init__(cluster, topic, partitions)
         self.offsets = offsets
         self.seen = {partition: set() for partition in range(partitions)}
+        self.errors = []
 
     def run(self):
         with contextlib.closing(confluent_kafka.Consumer({
@@ -200,14 +201,19 @@ class Member(Client):
                     if message.error() is None:
                         self.seen[message.partition()].add(message.offset())
                         positions[message.partition()] = message.offset() + 1
+                    else:
+                        self.errors.append(message.error())
                 if positions:
                     self.commit(client, positions)
 
     def commit(self, client, positions):
         self.offsets.begin(positions)
-        with contextlib.suppress(KafkaException):
+        try:
             answered = client.commit(asynchronous=False, offsets=[
                 TopicPartition(self.topic, partition, offset)
                 for partition, offset in positions.items()])
-            self.offsets.end({place.partition: place.offset for place in answered
-                              if place.error is None})
+        except KafkaException as error:
+            self.errors.append(error)
+            return
+        self.errors += [place.error for place in answered if place.error]
+        self.offsets.end({place.partition: place.offset for place in answered if place.error is None})

@@ -20,32 +20,31 @@ from confluent_kafka import KafkaException
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Interop"), str(HERE.parent / "PowerCut")]
 
-import checker  # noqa: E402
 import clocks  # noqa: E402
 import disks  # noqa: E402
 import faults  # noqa: E402
 import network  # noqa: E402
 from calls import Caller  # noqa: E402
 from hosts import Cluster  # noqa: E402
-from load import SECONDS, Idempotent, KafkaPython, Member, Plain, Reader  # noqa: E402
-from offsets import OffsetReader, Offsets  # noqa: E402
+from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
+from operators import Retention, Rules, Settings, Topics  # noqa: E402
 from report import Timeline  # noqa: E402
-from server import eventually  # noqa: E402
+from workload import Workload  # noqa: E402
 
-PARTITIONS = 3
 WRITERS = (Idempotent, Plain, KafkaPython, Caller)
+OPERATORS = (Topics, Settings, Retention, Rules)
 
 
 class Run:
     """One cluster with its clients."""
 
-    def __init__(self, cluster):
+    def __init__(self, cluster, seed):
         self.cluster = cluster
         self.violations = []
         self.began = time.monotonic()
         self.timeline = Timeline()
-        self.offsets = Offsets("members")
-        self.clients = []
+        self.workload = Workload(
+            cluster, WRITERS, [kind(cluster, seed) for kind in OPERATORS], members=2)
 
     def say(self, text):
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
@@ -53,18 +52,9 @@ class Run:
     def start(self):
         self.cluster.start()
         self.say("three servers are ready")
-        for kind in WRITERS:
-            self.cluster.create(kind.name, PARTITIONS, **{"segment.bytes": str(1 << 20)})
+        self.workload.create_topics()
         self.cluster.wait_until_in_sync()
-        self.writers = [kind(self.cluster, kind.name, PARTITIONS) for kind in WRITERS]
-        self.reader = Reader(self.cluster, Idempotent.name, PARTITIONS)
-        self.members = [Member(self.cluster, Plain.name, PARTITIONS, self.offsets) for _ in range(2)]
-        self.offset_reader = OffsetReader(self.cluster, Plain.name, PARTITIONS, self.offsets)
-        self.clients = [*self.writers, self.reader, *self.members, self.offset_reader]
-        for client in self.clients:
-            client.start()
-        eventually(lambda: all(len(writer.times) == PARTITIONS for writer in self.writers), SECONDS,
-                   "that every partition takes records")
+        self.workload.start()
         self.say("clients are under way")
 
     def disturb(self, planned, seconds):
@@ -87,40 +77,17 @@ class Run:
                 self.violations += host.say_if_ended()
 
     def found(self):
-        return [*(violation for client in self.clients for violation in client.violations),
-                *self.offsets.violations, *self.violations]
+        return [*self.workload.found(), *self.violations]
 
     def finish(self):
         """Without faults, everything has to be done in time. Then all records are read."""
-        for writer in self.writers:
-            writer.stop()
-        for writer in self.writers:
-            writer.end()
         self.end = time.monotonic()
+        self.workload.end_writing()
         self.cluster.wait_until_drained()
         self.cluster.wait_until_in_sync()
         self.say("writers have ended, and all replicas are in sync")
-        found = {writer.topic: checker.read_all(self.cluster.kafka, writer.topic, PARTITIONS)
-                 for writer in self.writers}
-        self.reader.counts = {partition: len(records)
-                              for partition, records in found[Idempotent.name].items()}
-        self.reader.end()
-        self.wait_for_members(found[Plain.name])
-        for client in [*self.members, self.offset_reader]:
-            client.stop()
-        for client in [*self.members, self.offset_reader]:
-            client.end()
-        for writer in self.writers:
-            self.violations += checker.check_offsets(writer.topic, found[writer.topic])
-            self.violations += checker.check_writer(writer, found[writer.topic])
-        self.violations += checker.check_reader(self.reader, found[Idempotent.name])
-        self.violations += checker.check_members(self.members, found[Plain.name])
-        self.say("all records are compared")
-
-    def wait_for_members(self, found):
-        deadline = time.monotonic() + SECONDS
-        while time.monotonic() < deadline and any(checker.check_members(self.members, found)):
-            time.sleep(0.1)
+        self.workload.compare()
+        self.say("all records and changes are compared")
 
     def stop(self):
         for host in self.cluster.hosts.values():
@@ -132,10 +99,8 @@ class Run:
         self.violations += self.cluster.verify()
 
     def summary(self):
-        counts = ", ".join(f"{len(writer.acknowledged)} by {writer.name}" for writer in self.writers)
-        return (f"\n{self.timeline.table(self.writers, self.began, self.end)}\n\n"
-                f"committed offsets were compared {self.offset_reader.answers} times\n"
-                f"all acknowledged records are there: {counts}")
+        table = self.timeline.table(self.workload.writers, self.began, self.end)
+        return f"\n{table}\n\n{self.workload.summary()}"
 
 
 def parse():
@@ -180,7 +145,7 @@ def main():
         f" --faults {arguments.faults}" if arguments.faults else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)
-    run = Run(cluster)
+    run = Run(cluster, arguments.seed)
     try:
         try:
             run.start()

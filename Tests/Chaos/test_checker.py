@@ -12,6 +12,7 @@ import pytest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Interop"), str(HERE.parent / "PowerCut")]
 
+import changes  # noqa: E402
 import checker  # noqa: E402
 import clocks  # noqa: E402
 import faults  # noqa: E402
@@ -126,3 +127,83 @@ def test_gaps_belong_to_the_fault_that_caused_them():
         timeline.add(moment, None)
     writer = types.SimpleNamespace(topic="t", times={0: [1, 9, 14, 19.5, 22, 29]})
     assert timeline.gaps([writer], 30) == [(5.5, 14, "t-0"), (7, 22, "t-0")]
+
+
+def ledger(*steps):
+    """A ledger with the changes of the topic t; each step is a method's name and its values."""
+    result = changes.Ledger()
+    for method, values in steps:
+        getattr(result, method)("t", values)
+    return result
+
+
+def differences(history, state):
+    return list(changes.check_server(history, ["t"], "s", {} if state is None else {"t": state}))
+
+
+CREATED = ("acknowledge", {changes.EXISTS: True, "a": 1, "b": 1})
+DELETED = ("acknowledge", {changes.EXISTS: False})
+
+
+def test_a_server_has_the_last_acknowledged_value_of_each_setting():
+    history = ledger(CREATED, ("acknowledge", {"a": 2}), ("acknowledge", {"b": 3}))
+    assert not differences(history, {"a": 2, "b": 3, "other": 0})
+    assert differences(history, {"a": 1, "b": 3}) == ["t: a is 1 at s, not 2"]
+    assert differences(history, {"a": 2}) == ["t: b is None at s, not 3"]
+
+
+def test_a_change_with_an_unknown_outcome_may_take_effect_even_after_a_later_one():
+    history = ledger(CREATED, ("doubt", {"a": 2}))
+    assert not differences(history, {"a": 1, "b": 1})
+    assert not differences(history, {"a": 2, "b": 1})
+    assert differences(history, {"a": 1, "b": 2}) == ["t: b is 2 at s, not 1"]
+    history.acknowledge("t", {"a": 3})
+    assert not differences(history, {"a": 2, "b": 1})
+    assert differences(history, {"a": 1, "b": 1}) == ["t: a is 1 at s, not 2 or 3"]
+
+
+def test_a_lost_creation_and_a_lost_deletion():
+    assert differences(ledger(CREATED), None) == ["t is missing at s"]
+    assert differences(ledger(CREATED, DELETED), {"a": 1, "b": 1}) == ["t still exists at s"]
+    assert not differences(ledger(CREATED, DELETED), None)
+
+
+def test_a_creation_with_an_unknown_outcome():
+    attempt = ("doubt", {changes.EXISTS: True})
+    assert not differences(ledger(attempt), None)
+    assert not differences(ledger(attempt), {"a": 1})
+    assert differences(ledger(attempt, CREATED), None) == ["t is missing at s"]
+    # The first attempt arrives after the deletion.
+    assert not differences(ledger(attempt, CREATED, ("acknowledge", {"a": 2}), DELETED), {"a": 1})
+
+
+def test_a_deletion_with_an_unknown_outcome_excuses_no_lost_setting():
+    history = ledger(CREATED, ("acknowledge", {"a": 2}), ("doubt", {changes.EXISTS: False}))
+    assert not differences(history, None)
+    assert not differences(history, {"a": 2, "b": 1})
+    assert differences(history, {"a": 1, "b": 1}) == ["t: a is 1 at s, not 2"]
+
+
+def test_a_subject_that_nobody_has_created():
+    assert list(changes.check_server(ledger(), [], "s", {"t": {}})) == [
+        "t exists at s, but was never created"]
+
+
+def test_servers_agree_on_a_change_with_an_unknown_outcome():
+    assert not list(changes.check_agreement(["t", "u"], {"r": {"t": {"a": 1}}, "s": {"t": {"a": 1}}}))
+    assert list(changes.check_agreement(["t"], {"q": {"t": {}}, "r": {"t": {}}, "s": {}})) == [
+        "t is {} at q, and None at s"]
+
+
+def test_a_record_that_an_outdated_retention_has_deleted():
+    written = {(0, 0): b"x", (1, 1): b"y"}
+    assert not list(changes.check_retained("t", written, {0: [(0, b"x")], 1: [(1, b"y")]}))
+    violation, = changes.check_retained("t", written, {0: [(0, b"x")], 1: []})
+    assert violation.startswith("t-1: the record at offset 1 is gone")
+
+
+def test_a_size_limit_that_is_not_in_effect():
+    assert not list(changes.check_limit("t", 20, {(0, 10): True, (0, 30): False}))
+    assert list(changes.check_limit("t", 20, {(0, 30): True, (1, 10): False})) == [
+        "t-0 accepts a record of 30 bytes, and max.message.bytes is 20",
+        "t-1 refuses a record of 10 bytes, and max.message.bytes is 20"]

@@ -13,7 +13,7 @@ from grpc_status import rpc_status
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROTOS = ["log/v1/log.proto", "cordwood/v1/records.proto", "cordwood/v1/log_service.proto",
           "cordwood/v1/topic_service.proto", "cordwood/v1/producer_service.proto",
-          "cordwood/v1/cluster_service.proto"]
+          "cordwood/v1/cluster_service.proto", "cordwood/v1/access_service.proto"]
 
 GENERATED = tempfile.TemporaryDirectory(prefix="cordwood-protos-")
 subprocess.run(
@@ -21,6 +21,8 @@ subprocess.run(
      f"--python_out={GENERATED.name}", f"--grpc_python_out={GENERATED.name}", *PROTOS], check=True)
 sys.path.insert(0, GENERATED.name)
 
+from cordwood.v1 import access_service_pb2 as access  # noqa: E402
+from cordwood.v1 import access_service_pb2_grpc as access_grpc  # noqa: E402
 from cordwood.v1 import cluster_service_pb2 as clusters  # noqa: E402
 from cordwood.v1 import cluster_service_pb2_grpc as clusters_grpc  # noqa: E402
 from cordwood.v1 import log_service_pb2 as logs  # noqa: E402
@@ -45,6 +47,7 @@ class Client:
         self.topics = topics_grpc.TopicServiceStub(channel)
         self.cluster = clusters_grpc.ClusterServiceStub(channel)
         self.producers = producers_grpc.ProducerServiceStub(channel)
+        self.access = access_grpc.AccessServiceStub(channel)
         self.book = book_grpc.LogStub(channel)
 
     def create(self, name, partitions=1, **settings):

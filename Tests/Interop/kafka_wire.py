@@ -27,9 +27,9 @@ FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, INVALID_RECORD, UNKNOWN_TOPIC_ID = 74
 class Wire:
     """A connection that says exactly what a test wants said."""
 
-    def __init__(self, server, client="wire"):
+    def __init__(self, server, client="wire", timeout=SECONDS):
         host, port = server.kafka.rsplit(":", 1)
-        self.socket = socket.create_connection((host.strip("[]"), int(port)), timeout=SECONDS)
+        self.socket = socket.create_connection((host.strip("[]"), int(port)), timeout=timeout)
         self.client = client
         self.numbers = itertools.count(1)
 
