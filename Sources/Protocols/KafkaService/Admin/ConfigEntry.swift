@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
+
 /// A configuration of a topic or of this broker, as Kafka's clients see it.
 struct ConfigEntry: Sendable, Equatable {
     /// The source of a value, with Kafka's numbers.
@@ -9,15 +11,7 @@ struct ConfigEntry: Sendable, Equatable {
         case `default` = 5
     }
 
-    /// The type of a value, with Kafka's numbers.
-    enum Kind: Int8, Sendable {
-        case boolean = 1
-        case string = 2
-        case int = 3
-        case long = 5
-        case double = 6
-        case list = 7
-    }
+    typealias Kind = TopicSettingDefinition.KafkaType
 
     /// The same configuration at another source, which applies if this one is not set.
     struct Synonym: Sendable, Equatable {

@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 

@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
@@ -70,7 +71,7 @@ extension RequestHandlers {
         _ name: String, of topic: String, _ operation: Operation, _ value: String,
         in scope: RequestScope
     ) throws(Refusal) -> String {
-        guard TopicConfigDefinition(name)?.kind == .list else {
+        guard TopicSettingDefinition.named(name)?.kafkaType == .list else {
             throw Refusal(
                 .invalidConfig, "\(name) is no list that words could be added to or taken from")
         }

@@ -6,16 +6,18 @@ internal import GroupCore
 
 /// The configurations of topics and of this broker, under Kafka's names.
 extension RequestHandlers {
+    /// The topic settings that Kafka's clients see as configurations, sorted by name.
+    private static let topicSettings = TopicSettingDefinition.all.filter { $0.role != .placement }
+
     /// The configurations of a topic, sorted by name.
     func entries(of topic: TopicDescription) -> [ConfigEntry] {
         let own = Dictionary(
             topic.settings.filter(\.isSet).map { ($0.name, $0.value) },
             uniquingKeysWith: { first, _ in first })
-        let facts = Set(TopicSettings.facts.map(\.name))
         let defaults = broker.topicDefaults.settings
-        return (TopicSettings.names + facts).sorted().compactMap { name in
-            guard let definition = TopicConfigDefinition(name) else { return nil }
-            var synonyms = brokerSynonyms(of: name, definition, defaults)
+        return Self.topicSettings.compactMap { definition in
+            let name = definition.name
+            var synonyms = brokerSynonyms(of: definition, defaults)
             if let value = own[name] {
                 synonyms.insert(
                     ConfigEntry.Synonym(name: name, value: value, source: .topic), at: 0)
@@ -24,19 +26,19 @@ extension RequestHandlers {
             // Differs from the defaults while retention is suspended.
             let value = topic.settings.first { $0.name == name }?.value ?? acting.value
             return ConfigEntry(
-                name: name, value: value, source: acting.source, kind: definition.kind,
-                isReadOnly: facts.contains(name), documentation: definition.documentation,
+                name: name, value: value, source: acting.source, kind: definition.kafkaType,
+                isReadOnly: definition.role == .compatibility,
+                documentation: definition.description,
                 synonyms: synonyms)
         }
     }
 
     /// The broker's values for a topic setting: the configured default, then the built-in one.
     private func brokerSynonyms(
-        of name: String, _ definition: TopicConfigDefinition, _ defaults: TopicSettings
+        of definition: TopicSettingDefinition, _ defaults: TopicSettings
     ) -> [ConfigEntry.Synonym] {
-        guard let value = defaults.value(of: name),
-            let original = TopicSettings().value(of: name)
-        else { return [] }
+        let original = definition.defaultValue
+        let value = defaults.value(of: definition.name) ?? original
         let fallback = ConfigEntry.Synonym(
             name: definition.brokerName, value: original, source: .default)
         guard value != original else { return [fallback] }
@@ -49,16 +51,13 @@ extension RequestHandlers {
     /// The configurations of this broker, sorted by name; each is in effect or a constant.
     func brokerEntries(_ broker: Broker, advertised: KafkaSettings.Address) -> [ConfigEntry] {
         let defaults = broker.topicDefaults.settings
-        let topics = (TopicSettings.names + TopicSettings.facts.map(\.name)).compactMap { name in
-            TopicConfigDefinition(name).map { definition in
-                (brokerSynonyms(of: name, definition, defaults), definition)
-            }
-        }.compactMap { synonyms, definition in
-            synonyms.first.map { acting in
+        let topics = Self.topicSettings.compactMap { definition in
+            let synonyms = brokerSynonyms(of: definition, defaults)
+            return synonyms.first.map { acting in
                 ConfigEntry(
                     name: acting.name, value: acting.value, source: acting.source,
-                    kind: definition.kind, isReadOnly: true,
-                    documentation: definition.documentation, synonyms: synonyms)
+                    kind: definition.kafkaType, isReadOnly: true,
+                    documentation: definition.description, synonyms: synonyms)
             }
         }
         return (topics + ownBrokerEntries(broker, advertised)).sorted { $0.name < $1.name }

@@ -117,13 +117,6 @@ struct DescribeConfigsTests {
         #expect(all[0].configs.count > 5)
         await fixture.broker.close()
     }
-
-    @Test("has words for each setting that a topic can have")
-    func definitions() {
-        for name in TopicSettings.names + TopicSettings.facts.map(\.name) {
-            #expect(TopicConfigDefinition(name) != nil, "\(name)")
-        }
-    }
 }
 
 @Suite("AlterConfigs", .timeLimit(.minutes(10)))
