@@ -47,7 +47,8 @@ struct ProduceCommand: Verb {
     @Option(
         name: [.short, .long],
         help: ArgumentHelp(
-            #"How lines are made up, such as '%k\t%v\n': %k %v %h %p %T %d."#))
+            #"How lines are made up, such as '%k\t%v\n': %k %v %h %p %T %d. Blank lines that do not match are skipped."#
+        ))
     var format: String?
 
     @Option(

@@ -77,14 +77,14 @@ struct RecordFeeder {
             } catch let fault as Fault {
                 // Store the valid lines before the invalid one, then report the error.
                 try await finish(producer, &run)
-                throw fault.stopping(at: place(before: run.summary.recordCount))
+                throw fault.stopping(at: place(before: run.summary.recordCount, in: run))
             }
             try await finish(producer, &run)
             return run.summary
         } catch let error as CordwoodError {
             let progress = producer.progress
             guard error.code != .cancelled, let failed = progress.firstFailed else { throw error }
-            var place = place(before: failed, behind: progress.storedCount - failed)
+            var place = place(before: failed, behind: progress.storedCount - failed, in: run)
             place.mayBeStored = progress.mayBeStored
             throw error.stopping(at: place, of: input.name)
         }
@@ -96,14 +96,18 @@ struct RecordFeeder {
         run.summary.repeatedCount = producer.progress.repeatedCount
     }
 
-    private func place(before: Int, behind: Int = 0) -> StoppingPlace {
+    private func place(before: Int, behind: Int = 0, in run: Run) -> StoppingPlace {
         StoppingPlace(
-            before: before, behind: behind, file: line.delimiter == Self.newline ? path : nil)
+            before: before, behind: behind, file: line.delimiter == Self.newline ? path : nil,
+            skipped: run.blankPlaces.count { $0 <= before })
     }
 
     private struct Run {
         var summary = Summary()
         var deliveries: [Delivery] = []
+        var blankCount = 0
+        /// The number of records before each skipped line; kept only for files, which have an end.
+        var blankPlaces: [Int] = []
     }
 
     private func feedLines(_ producer: Producer, _ run: inout Run) async throws {
@@ -155,7 +159,12 @@ struct RecordFeeder {
                 timestamp: parts.timestamp)
             try await send(record, to: parts.partition ?? partition, producer, &run)
         } catch let error as LineFormat.Mismatch {
-            throw unreadable(run, error.reason, hint: "Correct the line, or the --format.")
+            // A blank line is skipped only if it is no record of the format.
+            guard bytes.allSatisfy(" \t\r\n".utf8.contains) else {
+                throw unreadable(run, error.reason, hint: "Correct the line, or the --format.")
+            }
+            run.blankCount += 1
+            if path != nil { run.blankPlaces.append(run.summary.recordCount) }
         }
     }
 
@@ -199,9 +208,11 @@ struct RecordFeeder {
     }
 
     private func unreadable(_ run: Run, _ reason: String, hint: String) -> Fault {
-        Fault(
+        let number = run.summary.recordCount + 1
+        let line = run.blankCount > 0 ? " (line \(number + run.blankCount))" : ""
+        return Fault(
             .inputUnreadable,
-            "record \(run.summary.recordCount + 1) of \(input.name) cannot be read: \(reason)",
+            "record \(number) of \(input.name)\(line) cannot be read: \(reason)",
             hint: hint)
     }
 }

@@ -13,6 +13,8 @@ struct StoppingPlace: Equatable {
     var mayBeStored = false
     /// The file to resume from; `nil` if its lines cannot be counted.
     var file: String?
+    /// The number of blank lines that were skipped before the failed record.
+    var skipped = 0
 
     var text: String {
         var parts: [String] = []
@@ -25,7 +27,9 @@ struct StoppingPlace: Equatable {
         if mayBeStored {
             parts.append("The answer for its batch is missing, so the batch may be stored as well.")
         }
-        if let file, before > 0 { parts.append("Go on with: tail -n +\(before + 1) \(file)") }
+        if let file, before > 0 {
+            parts.append("Go on with: tail -n +\(before + skipped + 1) \(file)")
+        }
         return parts.joined(separator: " ")
     }
 }
