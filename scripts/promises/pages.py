@@ -9,13 +9,13 @@ import re
 
 ENTRY = re.compile(r"^### `?([^`\n]+)`?\n(.*?)(?=^##|\Z)", re.MULTILINE | re.DOTALL)
 FIELD = re.compile(r"^- ([^:\n]+): (.+)$", re.MULTILINE)
-TOPIC_SETTING = re.compile(r"^\| `([^`]+)` \| (.+?) \| `([^`]*)` \|$", re.MULTILINE)
+TOPIC_SETTING = re.compile(r"^\| `([^`]+)` \| (.+?) \| `([^`]*)` \|(?: .+ \|)?$", re.MULTILINE)
 VARIABLE = re.compile(r"^\| `([A-Z_]+)` \|", re.MULTILINE)
 API_KEY = re.compile(r"^\| (\d+) \| (\w+) \| (\d+)(?: to (\d+))? \|$", re.MULTILINE)
 ERROR_NAME = re.compile(r"^    case (\w+) = (\d+)$", re.MULTILINE)
 BRANCH = re.compile(r"case ((?:\.\w+,?\s*)+):\s*(?:self = )?\.(\w+)")
 RANGE = re.compile(
-    r"\b(?P<low>\d+)(?P<low_unit>[A-Za-z]*) to (?P<high>\d+)(?P<high_unit>[A-Za-z]*)")
+    r"\b(?P<low>\d+)(?P<low_unit>[A-Za-z]*) (?:to (?P<high>\d+)(?P<high_unit>[A-Za-z]*)|or more)")
 # Words that a setting takes literally, beside a range or a path.
 LITERAL = re.compile(r"(?<![\w-])(-1|true|false|nothing|none|fsync|interval|os|host:port)\b")
 UNITS = {"": 1, "ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000,
@@ -56,6 +56,8 @@ def has_wider_range(promise, today):
 
 
 def size(match, end):
+    if match[end] is None:
+        return float("inf")
     return int(match[end]) * UNITS.get(match[f"{end}_unit"], 1)
 
 

@@ -21,11 +21,15 @@ struct ConfigCommand: ParsableCommand {
 struct ConfigCheckCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Find unknown keys, impossible values and contradictions.",
+        abstract: "Find the errors in a server's settings that a start would find.",
         discussion: examples(
             "cordwood config check --config cordwood.yaml",
             "cordwood config check --set disk.low=2GiB -o json",
-            "Looks at the file, at the CORDWOOD_* variables and at --set; changes nothing."))
+            """
+            Checks the file, the CORDWOOD_* variables and --set, then the addresses, certificates, \
+            key files and access policy that they name. Changes nothing, and can run beside the \
+            server. Run it on the server's machine, as the server's user.
+            """))
 
     @OptionGroup var file: FileOptions
     @OptionGroup var options: SettingOptions
@@ -35,8 +39,18 @@ struct ConfigCheckCommand: Verb {
         let path = file.path(in: session)
         let loader = SettingsLoader(
             flags: options.flags, environment: session.environment, file: path)
-        let faults = loader.check()
-        for warning in loader.warnings() {
+        var (faults, warnings) = (loader.check(), loader.warnings())
+        if faults.isEmpty {
+            let start = try await StartCheck(loader.load().settings)
+            faults = start.faults
+            warnings += start.warnings
+        }
+        do throws(Fault) {
+            try NodeProcess.takeDescriptors()
+        } catch {
+            faults.append(error)
+        }
+        for warning in warnings {
             session.console.say("warning: \(Listing.printable(warning))")
         }
         switch output.format {

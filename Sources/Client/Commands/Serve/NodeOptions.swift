@@ -150,7 +150,7 @@ enum NodeProcess {
     }
 
     /// Raises the limit for open files as far as possible; throws if it is still too low.
-    private static func takeDescriptors() throws(Fault) {
+    static func takeDescriptors() throws(Fault) {
         DescriptorShares.raiseLimit()
         let total = DescriptorShares.current.total
         guard total < DescriptorShares.leastTotal else { return }

@@ -43,7 +43,9 @@ struct TopicSettingText: Sendable, Equatable {
         }
         (name, value) = (pair.name, pair.value)
         // Pass other values on unchanged: the server validates them.
-        if name.hasSuffix(".ms"), let milliseconds = SettingText.milliseconds(value) {
+        if name.hasSuffix(".ms"),
+            let milliseconds = SettingText.milliseconds(value, isBareAllowed: true)
+        {
             value = "\(milliseconds)"
         } else if name.hasSuffix(".bytes"), let bytes = SettingText.bytes(value) {
             value = "\(bytes)"

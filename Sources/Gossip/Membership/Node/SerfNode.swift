@@ -219,11 +219,19 @@ public final class SerfNode: Sendable, Service {
 
     // MARK: Start
 
+    /// Throws what a start would, except for errors of sockets; changes nothing, and blocks.
+    package static func check(_ settings: SerfNodeSettings) throws(MembershipError) {
+        try settings.validate()
+        let keys = try settings.keyringFile.flatMap { path throws(MembershipError) in
+            try KeyringFile(path: path).read()
+        }
+        let address = try NameLookup.addresses(of: settings.bindHost).first ?? .v4(0)
+        let endpoint = try advertised(settings, Endpoint(address: address, port: settings.bindPort))
+        _ = try core(settings, keys: keys ?? settings.keys, endpoint: endpoint)
+    }
+
     private func begin() async throws(MembershipError) -> Running {
         try settings.validate()
-        let seeds = try settings.seeds.map { text throws(MembershipError) in
-            try HostAndPort(text)
-        }
         let keys = try await keys()
         let box = NIOLoopBoundBox<NodeLoop?>.makeEmptyBox(
             valueType: NodeLoop.self, eventLoop: eventLoop)
@@ -237,7 +245,10 @@ public final class SerfNode: Sendable, Service {
         }
         let running: Running
         do {
-            let endpoint = try await advertised(sockets.endpoint, seeds: seeds)
+            let (settings, bound) = (settings, sockets.endpoint)
+            let endpoint = try await blocking { () throws(MembershipError) in
+                try Self.advertised(settings, bound)
+            }
             running = try await make(keys: keys, sockets: sockets, endpoint: endpoint, in: box)
         } catch {
             await sockets.close()
@@ -266,21 +277,22 @@ public final class SerfNode: Sendable, Service {
     }
 
     /// Returns the address to advertise, after checking that seeds given as addresses can reach it.
-    private func advertised(
-        _ bound: Endpoint, seeds: [HostAndPort]
-    ) async throws(MembershipError) -> Endpoint {
-        let wanted = try settings.advertise.map { text throws(MembershipError) in
+    ///
+    /// Blocks.
+    private static func advertised(
+        _ settings: SerfNodeSettings, _ bound: Endpoint
+    ) throws(MembershipError) -> Endpoint {
+        let seeds = try settings.seeds.map { text throws(MembershipError) in
             try HostAndPort(text)
         }
-        let endpoint = try await blocking { () throws(MembershipError) in
-            let advertised = try wanted.map { wanted throws(MembershipError) in
-                // A successful lookup returns at least one address.
-                let address = try NameLookup.addresses(of: wanted.host).first ?? bound.address
-                return Endpoint(address: address, port: wanted.port ?? bound.port)
-            }
-            return try AdvertisedAddress.choose(
-                advertised: advertised, bound: bound, machine: AdvertisedAddress.ofMachine())
+        let advertised = try settings.advertise.map { text throws(MembershipError) in
+            let wanted = try HostAndPort(text)
+            // A successful lookup returns at least one address.
+            let address = try NameLookup.addresses(of: wanted.host).first ?? bound.address
+            return Endpoint(address: address, port: wanted.port ?? bound.port)
         }
+        let endpoint = try AdvertisedAddress.choose(
+            advertised: advertised, bound: bound, machine: AdvertisedAddress.ofMachine())
         for seed in seeds where seed.literal != nil {
             try AdvertisedAddress.check(
                 endpoint, reaches: seed.host, isLoopback: seed.isLoopbackName)
@@ -288,24 +300,29 @@ public final class SerfNode: Sendable, Service {
         return endpoint
     }
 
-    /// Creates the core and the loop, on the event loop.
-    private func make(
-        keys: [GossipKey], sockets: BoundSockets, endpoint: Endpoint,
-        in box: NIOLoopBoundBox<NodeLoop?>
-    ) async throws(MembershipError) -> Running {
+    private static func core(
+        _ settings: SerfNodeSettings, keys: [GossipKey], endpoint: Endpoint
+    ) throws(MembershipError) -> Serf {
         let seed = settings.randomSeed ?? UInt64.random(in: 0...UInt64.max)
-        let core: Serf
         do {
             let seal = PacketSeal(keys: keys.map(\.bytes), label: Array(settings.label.utf8))
             var serf = settings.serf
             serf.swim.packetOverhead = seal.packetOverhead
             let keyring = keys.isEmpty ? nil : try Keyring(keys: keys.map(\.bytes))
-            core = try Serf(
+            return try Serf(
                 settings: serf, name: settings.name, endpoint: endpoint, tags: settings.tags,
                 keyring: keyring, seed: seed, at: NodeLoop.now)
         } catch {
             throw MembershipError(error)
         }
+    }
+
+    /// Creates the core and the loop, on the event loop.
+    private func make(
+        keys: [GossipKey], sockets: BoundSockets, endpoint: Endpoint,
+        in box: NIOLoopBoundBox<NodeLoop?>
+    ) async throws(MembershipError) -> Running {
+        let core = try Self.core(settings, keys: keys, endpoint: endpoint)
         do {
             return try await eventLoop.submit {
                 let loop = NodeLoop(

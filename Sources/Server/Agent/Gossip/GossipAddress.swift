@@ -23,9 +23,16 @@ public enum GossipAddress {
         return address
     }
 
-    /// Parses addresses separated by commas; `nil` if one is invalid or there are too many.
+    /// Parses addresses separated by commas or spaces; `nil` if one is invalid or there are too many.
     @Sendable static func list(_ text: String) -> [ListenAddress]? {
-        let words = text.split(separator: ",").map { $0.filter { $0 != " " } }
+        if let addresses = addresses(in: text[...]) { return addresses }
+        // Helm prints a list as `[a b]`.
+        guard text.hasPrefix("["), text.hasSuffix("]") else { return nil }
+        return addresses(in: text.dropFirst().dropLast())
+    }
+
+    private static func addresses(in text: Substring) -> [ListenAddress]? {
+        let words = text.split { $0 == "," || $0.isWhitespace }.map(String.init)
         guard words.count <= seedsMax else { return nil }
         var addresses: [ListenAddress] = []
         for word in words {
@@ -38,5 +45,5 @@ public enum GossipAddress {
 
 extension ListenAddress {
     /// Whether the address stands for all addresses of the machine.
-    var isUnspecified: Bool { host == "0.0.0.0" || host == "::" }
+    var isUnspecified: Bool { host.allSatisfy("0.:".contains) }
 }

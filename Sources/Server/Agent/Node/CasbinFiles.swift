@@ -15,6 +15,32 @@ public struct CasbinSettings: Sendable, Equatable {
 
     /// No files.
     public init() {}
+
+    /// Reads the model and the policy, which blocks.
+    func read() throws(Fault) -> [String] {
+        [try SettingsFile.read(model), try SettingsFile.read(policy)]
+    }
+
+    /// Parses the content of both files.
+    func rules(
+        in content: [String], topic: String
+    ) throws(Fault) -> (rules: [AccessRule], ignoredLines: [Int]) {
+        do throws(Fault) {
+            return try CasbinPolicy.read(model: content[0], policy: content[1], topic: topic)
+        } catch {
+            throw Fault(error.code, "\(model) and \(policy): \(error.message)", hint: error.hint)
+        }
+    }
+
+    func warn(ofIgnored lines: [Int], _ logger: Logger) {
+        guard let first = lines.first else { return }
+        logger.warning(
+            "the policy has deny lines that the model's policy_effect ignores",
+            metadata: [
+                "policy": "\(policy)", "first_line": "\(first)", "count": "\(lines.count)",
+                "hint": "Append && !some(where (p.eft == deny)) to the policy_effect.",
+            ])
+    }
 }
 
 /// Has the rules in Casbin's files decide on a server, and follows their changes.
@@ -77,30 +103,11 @@ final class CasbinFiles: Sendable {
 
     /// Sets the rules if the content of the files has changed; returns whether it has.
     private func readAgain() throws(Fault) -> Bool {
-        let content = [
-            try SettingsFile.read(settings.model), try SettingsFile.read(settings.policy),
-        ]
+        let content = try settings.read()
         let known = state.withLock { $0.content }
         guard !content.elementsEqual(known, by: { $0.isIdentical(to: $1) }) else { return false }
-        let rules: [AccessRule]
-        let ignoredLines: [Int]
-        do throws(Fault) {
-            (rules, ignoredLines) = try CasbinPolicy.read(
-                model: content[0], policy: content[1], topic: topic)
-        } catch {
-            throw Fault(
-                error.code, "\(settings.model) and \(settings.policy): \(error.message)",
-                hint: error.hint)
-        }
-        if let first = ignoredLines.first {
-            logger.warning(
-                "the policy has deny lines that the model's policy_effect ignores",
-                metadata: [
-                    "policy": "\(settings.policy)", "first_line": "\(first)",
-                    "count": "\(ignoredLines.count)",
-                    "hint": "Append && !some(where (p.eft == deny)) to the policy_effect.",
-                ])
-        }
+        let (rules, ignoredLines) = try settings.rules(in: content, topic: topic)
+        settings.warn(ofIgnored: ignoredLines, logger)
         // The byte marks where the first file ends.
         let hash = SHA256.hash(data: Array(content.joined(separator: "\0").utf8))
         try broker.setRules(rules, from: settings.policy, hash: Array(hash))

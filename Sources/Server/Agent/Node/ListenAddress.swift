@@ -17,8 +17,16 @@ public struct ListenAddress: Sendable, Equatable, CustomStringConvertible {
 
     /// Parses a text such as `127.0.0.1:8400` or `[::1]:8400`.
     public init?(_ text: String) {
-        guard let parts = HostPort(text) else { return nil }
+        // Other characters come from a mistake, such as a variable that nothing has expanded.
+        guard let parts = HostPort(text),
+            parts.host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:%".contains($0) })
+        else { return nil }
         self.init(host: parts.host, port: Int(parts.port))
+    }
+
+    /// Parses an address to listen on, where `:8400` stands for all IPv4 addresses.
+    init?(listening text: String) {
+        self.init(text.hasPrefix(":") ? "0.0.0.0\(text)" : text)
     }
 
     /// Host and port, IPv6 in brackets.

@@ -227,6 +227,7 @@ public final class Node: Service, Sendable {
     /// Blocks.
     func apply(_ settings: Settings) {
         graceSetting.withLock { $0 = settings.shutdownGrace }
+        broker.settings.sharedSettings.values = settings.shared
         broker.setCopyRate(settings.copyBytesPerSecond)
         broker.requests.setLogging(settings.log.hasRequests)
         connections.setMaxima(

@@ -27,26 +27,15 @@ struct NodePreparation: Sendable {
 
     /// Looks names up, reads key files and locks the data directory, which blocks.
     init(_ settings: Settings, on fileSystem: any FileSystem, logger: Logger) throws(Fault) {
-        addresses = try Addresses(resolving: settings)
-        gossip = try GossipPlan(settings)
-        if addresses.peers != nil { keys = try GossipKeys.ofPeers(settings.gossip) }
-        if settings.tls.isOn {
-            tls = try TLSContexts(
-                settings.tls.files,
-                for: .server(
-                    asking: settings.tls.clients(of: .grpc),
-                    ofKafka: settings.tls.clients(of: .kafka)),
-                options: settings.tlsOptions, logger: logger)
-        }
-        collectorHeaders = try CollectorHeaders(settings.telemetry)
+        let inputs = NodeInputs(settings, logger: logger)
+        if let fault = inputs.faults.first { throw fault }
+        addresses = try inputs.addresses.get()
+        gossip = try inputs.gossip.get()
+        keys = try inputs.keys.get()
+        tls = try inputs.tls.get()
+        collectorHeaders = try inputs.collectorHeaders.get()
         store = try ServerStore(settings.dataDirectory, on: fileSystem)
-        guard store.membership == nil || addresses.peers != nil else {
-            throw Fault(
-                .dataDirectoryUnusable,
-                "\(settings.dataDirectory) belongs to a cluster, and this server has no address for "
-                    + "the others",
-                hint: "Set listen.peers.address, or --peers.")
-        }
+        if store.membership != nil { try NodeInputs.checkMember(settings) }
         // The data directories of simulated disks are not in the machine's file system.
         if fileSystem is PosixFileSystem {
             let socket = LocalSocket(in: settings.dataDirectory)
@@ -55,17 +44,7 @@ struct NodePreparation: Sendable {
     }
 
     /// TLS with the other servers of the cluster; `nil` without TLS.
-    func serverTLS(_ settings: Settings) throws(Fault) -> ServerTLS? {
-        guard let tls, let servers = settings.tls.servers(tls) else { return nil }
-        guard tls.isForServers, !settings.tls.authorities.isEmpty else {
-            throw Fault(
-                .certificateUnusable,
-                settings.tls.authorities.isEmpty
-                    ? "the servers of a cluster check each other's certificates, which needs tls.ca"
-                    : "\(settings.tls.certificate) has no name, or is not for servers")
-        }
-        return servers
-    }
+    func serverTLS(_ settings: Settings) -> ServerTLS? { tls.flatMap(settings.tls.servers) }
 
     /// The address that others reach this machine at.
     var host: String { gossip?.host ?? "127.0.0.1" }
@@ -122,7 +101,7 @@ struct NodeParts: Sendable {
         service.advertisedAddress = { address.text }
         if let output {
             service.setLogLevel = { name in
-                guard let level = Logger.Level(rawValue: name) else { return false }
+                guard let level = Logger.Level(settingText: name) else { return false }
                 output.setLevel(level)
                 return true
             }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import Faults
+internal import Logging
 
 /// The place of a value in ``Settings``.
 typealias SettingPath<Value> = any WritableKeyPath<Settings, Value> & Sendable
@@ -26,6 +28,8 @@ struct SettingDefinition: Sendable {
     let isPath: Bool
     /// Whether a running server applies a new value at SIGHUP.
     private(set) var isReloaded = false
+    /// Whether the cluster's status compares the value between servers.
+    private(set) var isShared = false
     /// Returns the value as text.
     let read: @Sendable (Settings) -> String
     /// Parses a text and sets the value.
@@ -61,6 +65,23 @@ struct SettingDefinition: Sendable {
             settings[keyPath: path] = value
         }
     }
+
+    /// The key for the default of a topic setting.
+    init(defaultOf topic: TopicSettingDefinition, key: String, note: String) {
+        self.key = key
+        range = topic.range
+        about = "\(topic.description) \(note)"
+        (isSecret, takesList, isPath) = (false, false, false)
+        read = { topic.readableValue(in: $0.topicDefaults) }
+        copy = { $1.topicDefaults = $0.topicDefaults }
+        write = { (text, settings) throws(Mismatch) in
+            do throws(Fault) {
+                try settings.topicDefaults.set(topic.name, to: text)
+            } catch {
+                throw Mismatch(expected: topic.range)
+            }
+        }
+    }
 }
 
 extension SettingDefinition {
@@ -69,6 +90,27 @@ extension SettingDefinition {
         var copy = self
         copy.isReloaded = true
         return copy
+    }
+
+    /// The same key, marked as one that must agree across a cluster.
+    var shared: Self {
+        var copy = self
+        copy.isShared = true
+        return copy
+    }
+
+    /// A key that takes an address to listen on, or `none`.
+    static func listener(
+        _ key: String, _ path: SettingPath<ListenAddress?>, about: String
+    ) -> Self {
+        Self(
+            key, path, range: "host:port, [IPv6]:port, :port or none, port 0 to 65535",
+            about: about,
+            render: { $0?.description ?? "none" },
+            parse: { text in
+                text.lowercased() == "none"
+                    ? .some(nil) : ListenAddress(listening: text).map(Optional.some)
+            })
     }
 
     /// A key that takes a text for which a rule holds.
@@ -99,7 +141,7 @@ extension SettingDefinition {
         Self(
             key, path, range: "number, \(range.lowerBound) to \(range.upperBound)", about: about,
             render: { "\($0)" },
-            parse: { Int($0).flatMap { range.contains($0) ? $0 : nil } })
+            parse: { Quantity.integer($0).map(Int.init).flatMap { range.contains($0) ? $0 : nil } })
     }
 
     /// A key that takes a size in bytes.
@@ -149,23 +191,6 @@ extension SettingDefinition {
             })
     }
 
-    /// A key that takes a size in bytes, or -1 for no limit.
-    static func sizeOrUnlimited(
-        _ key: String, _ path: SettingPath<Int64>,
-        in range: ClosedRange<Int64>, about: String
-    ) -> Self {
-        let bounds = text(range) { SettingText.text(bytes: Int($0)) }
-        return Self(
-            key, path, range: "size, \(bounds), or -1", about: about,
-            render: { $0 < 0 ? "-1" : SettingText.text(bytes: Int($0)) },
-            parse: { text in
-                if text == "-1" { return -1 }
-                return SettingText.bytes(text).map(Int64.init).flatMap {
-                    range.contains($0) ? $0 : nil
-                }
-            })
-    }
-
     /// A key that is on or off.
     static func toggle(
         _ key: String, _ path: SettingPath<Bool>, about: String
@@ -200,28 +225,10 @@ extension SettingDefinition {
     }
 }
 
-extension TopicSettings.Durability {
-    /// Parses a text such as `fsync` or `interval(1000)`.
+extension Logger.Level {
+    /// Parses a level in any case, or the name that other programs have for it, such as `WARN`.
     init?(settingText text: String) {
-        switch text {
-        case "fsync": self = .fsync
-        case "os": self = .os
-        case _ where text.hasPrefix("interval(") && text.hasSuffix(")"):
-            let inner = String(text.dropFirst("interval(".count).dropLast())
-            guard let milliseconds = SettingText.milliseconds(inner, isBareAllowed: true),
-                (1...3_600_000).contains(milliseconds)
-            else { return nil }
-            self = .interval(milliseconds: Int(milliseconds))
-        default: return nil
-        }
-    }
-
-    /// The text that ``init(settingText:)`` takes.
-    var settingText: String {
-        switch self {
-        case .fsync: "fsync"
-        case .os: "os"
-        case .interval(let milliseconds): "interval(\(milliseconds))"
-        }
+        let name = text.lowercased()
+        self.init(rawValue: ["warn": "warning", "err": "error", "fatal": "critical"][name] ?? name)
     }
 }

@@ -29,6 +29,8 @@ public struct Settings: Sendable, Equatable {
     public var foundingServers = 1
     /// How long a server may be silent before others get its replicas.
     public var replaceAfter = Duration.seconds(600)
+    /// The feature level above which the cluster is not raised while this server is a member.
+    public var featureLevelMax = UInt16.max
     /// Bytes a second that the server sends to replicas that are being built or are far behind.
     public var copyBytesPerSecond = 100 << 20
     /// The addresses that the node listens on.
@@ -261,6 +263,8 @@ extension Settings {
         broker.verifyReads = disk.verifiesReads
         broker.replaceAfterMilliseconds = replaceAfter.milliseconds
         broker.copyBytesPerSecond = copyBytesPerSecond
+        broker.featureLevelMax = featureLevelMax
+        broker.sharedSettings = SharedSettings(shared)
         return broker
     }
 }

@@ -58,11 +58,21 @@ public struct SettingsLoader: Sendable {
         read().faults
     }
 
-    /// Returns a message for each variable of OpenTelemetry whose value is invalid or not supported.
+    /// Returns a message for each value that is probably a mistake, but does not stop a start.
     ///
-    /// Such values are no faults: the server starts without them.
+    /// These are invalid or unsupported variables of OpenTelemetry, and placeholders.
     public func warnings() -> [String] {
-        read().loaded.settings.telemetry.variables.warnings
+        let loaded = read().loaded
+        return loaded.settings.telemetry.variables.warnings
+            + loaded.entries.filter { Self.hasPlaceholder($0.value) }.map {
+                "\($0.source): \($0.key) is '\($0.value)'. \(Self.placeholderNote)"
+            }
+    }
+
+    private static let placeholderNote = "Variables in values are not expanded."
+
+    private static func hasPlaceholder(_ text: String) -> Bool {
+        text.contains("$") || text.contains("{{")
     }
 
     /// Returns the settings, which are valid only if there are no faults.
@@ -89,7 +99,9 @@ public struct SettingsLoader: Sendable {
             do {
                 if let found = try value(of: definition, in: layers) {
                     source = found.source(definition)
-                    let text = definition.isPath ? try expanded(found.text) : found.text
+                    let text =
+                        definition.isPath
+                        ? try expanded(found.text) : String(trimming: found.text.utf8)
                     try definition.write(text, &settings)
                 }
             } catch {
@@ -234,9 +246,12 @@ extension SettingsLoader {
         }
         // An error cannot occur: the value was read a moment ago.
         let text = definition.isSecret ? "***" : (try? value(of: definition, in: layers))?.text
+        let note =
+            Self.hasPlaceholder(text ?? "")
+            ? " \(Self.placeholderNote) Set \(definition.variable) to the value instead." : ""
         return Fault(
             .invalidValue, "\(source): \(definition.key) cannot be '\(text ?? "")'",
-            hint: "Give \(mismatch.expected).")
+            hint: "Give \(mismatch.expected).\(note)")
     }
 
     private func unknownKeys(in file: SettingsFile?) -> [Fault] {

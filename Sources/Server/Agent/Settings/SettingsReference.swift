@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
+
 /// Prints the documentation of all settings from the ``SettingsTable``.
 public enum SettingsReference {
     /// All keys, in the order of the reference page.
@@ -46,11 +48,18 @@ public enum SettingsReference {
             "",
             "A server takes each setting from the first of these that has it: a flag of the",
             "command line, a `CORDWOOD_*` variable of the environment, the YAML file, the default.",
-            "`cordwood config show` tells which it was, `cordwood config check` finds unknown keys",
-            "and impossible values, `cordwood config example` prints a complete file.",
+            "`cordwood config show` tells which it was, and `cordwood config example` prints a complete file.",
             "",
-            "Sizes are written `512B`, `64KiB`, `10GiB` (or `KB`, `MB`, `GB` for powers of 1000),",
-            "durations `250ms`, `10s`, `15m`, `12h`, `7d` or `1h30m`. In the file, a key's words",
+            "`cordwood config check` runs the checks of a start and changes nothing: keys, values, addresses,",
+            "certificates, key files, Casbin's files and the place of the data directory, but not the logs in",
+            "it. Run it on the server's machine, as the server's user. A port in use and a data directory",
+            "that this user cannot write are warnings. `cordwood cluster status` names settings that do not",
+            "work together across servers; see [the cluster guide](../guides/cluster.md#settings-that-must-agree).",
+            "",
+            "Sizes are written `512B`, `64KiB`, `1.5GiB` or `2Gi` (`KB`, `MB`, `GB` or `K`, `M`, `G` are powers",
+            "of 1000), durations `250ms`, `10s`, `15m`, `12h`, `7d` or `1h30m`. Numbers may have an exponent, as",
+            "Helm writes them: `6.048e+08`. A listening address `:9092` means `0.0.0.0:9092`. Variables such as",
+            "`${HOST}` are not expanded. In the file, a key's words",
             "may be nested or written with dots: `log: {level: debug}` is `log.level: debug`. A path that",
             "begins with `~/` lies in the home of the server's user.",
             "",
@@ -74,33 +83,40 @@ public enum SettingsReference {
                     "- Variable: `\(definition.variable)`",
                 ]
                 if definition.isReloaded { lines.append("- Reloaded on SIGHUP") }
+                if definition.isShared {
+                    lines.append("- Must be equal on all servers of a cluster")
+                }
             }
         }
-        lines += topicLines(defaults)
+        lines += topicLines
         return lines.joined(separator: "\n") + "\n"
     }
 
     /// The section about the settings of a single topic.
-    private static func topicLines(_ defaults: Settings) -> [String] {
-        var lines = [
+    private static var topicLines: [String] {
+        let all = TopicSettingDefinition.all
+        return [
             "", "## Settings of a topic", "",
             "A topic has the default of each setting until `cordwood topic create` or `cordwood topic config`",
             "gives it a value. A standalone server takes the defaults from its `topics.default.*`. A cluster",
-            "records those of its founder, and `cordwood topic defaults` changes them. In requests, values",
-            "are plain numbers: bytes, and milliseconds.", "",
-            "| setting | takes | default |", "| --- | --- | --- |",
-        ]
-        for definition in SettingsTable.definitions
-        where definition.key.hasPrefix(SettingsTable.topicPrefix)
-            && definition.key != SettingsTable.partitionsKey
-        {
-            let name = definition.key.dropFirst(SettingsTable.topicPrefix.count)
-            lines.append(
-                "| `\(name)` | \(definition.range) | `\(definition.read(defaults))` |")
-        }
-        lines.append(
-            "| `replicas` | 1 to 7, or auto: three from three servers on, else one | `auto` |")
-        return lines
+            "records those of its founder, and `cordwood topic defaults` changes them. Values are stored and",
+            "reported as plain numbers: bytes, and milliseconds.",
+        ] + table(of: all.filter { $0.role != .compatibility }) + [
+            "",
+            "The following settings of Kafka have no effect. They are accepted so that topic definitions need",
+            "no changes.",
+        ] + table(of: all.filter { $0.role == .compatibility })
+    }
+
+    private static func table(of definitions: [TopicSettingDefinition]) -> [String] {
+        ["", "| setting | takes | default | description |", "| --- | --- | --- | --- |"]
+            + definitions.map { definition in
+                let value = definition.readableValue(in: TopicSettings())
+                let level = definition.featureLevel
+                return "| `\(definition.name)` | \(definition.range) | "
+                    + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.description)"
+                    + "\(level == 0 ? "" : " Needs feature level \(level).") |"
+            }
     }
 
     /// The parts of a key by nesting level; a topic's settings keep Kafka's names with their dots.

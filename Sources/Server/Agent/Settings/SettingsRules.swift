@@ -21,7 +21,9 @@ enum SettingsRules {
         --insecure-allow-plaintext.
         """
 
-    private static var rules: [Rule] { limits + listeners + tls + access + kafka + gossip }
+    private static var rules: [Rule] {
+        limits + listeners + advertised + tls + access + kafka + gossip
+    }
 
     private static var limits: [Rule] {
         [
@@ -94,6 +96,26 @@ enum SettingsRules {
                         || settings.gossip.seeds.isEmpty
                 }),
         ]
+    }
+
+    private static var advertised: [Rule] {
+        let keys: [(String, KeyPath<ListenSettings, String>)] = [
+            ("listen.grpc.advertise", \.grpcAdvertise),
+            ("listen.kafka.advertise", \.kafkaAdvertise),
+            ("listen.peers.advertise", \.peersAdvertise),
+        ]
+        return keys.map { key, path in
+            Rule(
+                keys: [key], demand: "\(key) must be one address and port, which others can dial",
+                hint:
+                    "Give the address that others reach this server at, or leave the setting out.",
+                holds: { settings in
+                    guard let address = ListenAddress(settings.listen[keyPath: path]) else {
+                        return true
+                    }
+                    return !address.isUnspecified && address.port != 0
+                })
+        }
     }
 
     private static var tls: [Rule] {

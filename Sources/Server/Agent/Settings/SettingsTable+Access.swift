@@ -14,7 +14,12 @@ extension SettingsTable {
                 say. A cluster that is founded with it has its rules in force from the beginning: \
                 see cordwood acl mode.
                 """,
-            takesList: true, render: \.text, parse: Administrators.init(text:)),
+            takesList: true, render: \.text,
+            parse: {
+                Administrators(
+                    text: commaSeparated($0, before: ["certificate:", "password:", "token:"]))
+            }
+        ).shared,
         .toggle(
             "auth.required", \.requiresAuthentication,
             about: """

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
+
 extension SettingsTable {
     /// How servers find and watch each other.
     static let gossip: [SettingDefinition] = [
@@ -9,7 +11,8 @@ extension SettingsTable {
                 The cluster that the server belongs to. Servers of another one are refused, so that \
                 a wrong address cannot make one cluster of two.
                 """,
-            isValid: isName),
+            isValid: isName
+        ).shared,
         .count(
             "cluster.expect", \.expectedServers, in: 0...GossipAddress.seedsMax,
             about: """
@@ -23,7 +26,20 @@ extension SettingsTable {
             about: """
                 How long a server may be silent before its replicas are replaced by new ones on \
                 other servers. The controller's setting counts, so give all servers the same.
-                """),
+                """
+        ).shared,
+        SettingDefinition(
+            "cluster.feature_level_max", \.featureLevelMax, range: "number, 0 to 65535, or none",
+            about: """
+                The cluster's feature level is not raised above this while the server is a member, \
+                which keeps a rollback possible. A value below the cluster's present level does not \
+                lower it. With none there is no limit.
+                """,
+            render: { $0 == .max ? "none" : "\($0)" },
+            parse: { text in
+                ["none", ""].contains(text.lowercased())
+                    ? UInt16.max : Quantity.integer(text).flatMap { UInt16(exactly: $0) }
+            }),
         .size(
             "leader.replication.throttled.rate", \.copyBytesPerSecond, in: (64 << 10)...(1 << 40),
             about: """
@@ -32,16 +48,13 @@ extension SettingsTable {
                 records are not limited, and come first.
                 """
         ).reloaded,
-        SettingDefinition(
+        .listener(
             "gossip.bind", \.gossip.bind,
-            range: "host:port, [IPv6]:port or none, port 0 to 65535",
             about: """
                 Where the server gossips with the others, UDP and TCP. Port 0 takes one that is \
                 free; none turns gossip off, and the server knows of no others. Addresses other \
                 than loopback need keys, or insecure_allow_plaintext.
-                """,
-            render: { $0?.description ?? "none" },
-            parse: { text in text == "none" ? .some(nil) : ListenAddress(text).map(Optional.some) }),
+                """),
         .text(
             "gossip.advertise", \.gossip.advertise, range: "host:port, or nothing",
             about: """
@@ -53,7 +66,8 @@ extension SettingsTable {
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
         SettingDefinition(
             "gossip.seeds", \.gossip.seeds,
-            range: "host, host:port or [IPv6]:port, several with commas between, or nothing",
+            range:
+                "host, host:port or [IPv6]:port, several with commas or spaces between, or nothing",
             about: """
                 Servers to ask for the others; in the file a list will do. Port 8401 where none is \
                 named. One that answers is enough, and one's own address does no harm, so all \
@@ -71,7 +85,8 @@ extension SettingsTable {
                 How far apart the servers are: lan finds a failure within seconds, wan allows for \
                 the internet between sites, local is for several on one machine. All servers of a \
                 cluster should have the same.
-                """),
+                """
+        ).shared,
         .path(
             "gossip.keys.file", \.gossip.keysFile, isOptional: true,
             about: """

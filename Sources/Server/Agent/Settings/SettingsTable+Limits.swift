@@ -16,11 +16,11 @@ extension SettingsTable {
                 """,
             takesList: true, render: { $0.map(\.rawValue).joined(separator: ", ") },
             parse: { text in
-                let names = text.split { $0 == "," || $0 == " " }
+                let names = text.split { $0 == "," || $0.isWhitespace }
                 let mechanisms = names.compactMap { SaslMechanism(rawValue: $0.uppercased()) }
                 return mechanisms.count == names.count ? mechanisms : nil
             }
-        ).reloaded,
+        ).shared.reloaded,
         .milliseconds(
             "kafka.sasl.session", \.kafka.saslSessionMax, in: 0...(30 * 86_400_000),
             isEndless: false,
@@ -35,7 +35,7 @@ extension SettingsTable {
                 Create a topic that a Kafka client asks for by name and that is missing, unless \
                 the client forbids it.
                 """
-        ).reloaded,
+        ).shared.reloaded,
         .size(
             "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30),
             about: "The largest request. A connection that announces more is closed."
@@ -66,11 +66,13 @@ extension SettingsTable {
             about: """
                 The least session timeout that a member of a consumer group may ask for. Below \
                 some seconds a pause of its runtime counts as its death.
-                """),
+                """
+        ).shared,
         .milliseconds(
             "kafka.groups.session.max", \.kafka.groupSessionMax, in: 1000...86_400_000,
             isEndless: false,
-            about: "The greatest: how long a dead member may hold up its partitions."),
+            about: "The greatest: how long a dead member may hold up its partitions."
+        ).shared,
         .milliseconds(
             "kafka.groups.join_delay", \.kafka.groupJoinDelay, in: 0...300_000,
             isEndless: false,
@@ -87,7 +89,8 @@ extension SettingsTable {
             about: """
                 How long the committed offsets of a group without members are kept; -1 for as \
                 long as their topic.
-                """),
+                """
+        ).shared,
     ]
 
     /// Limits for clients.

@@ -33,7 +33,8 @@ extension SettingsTable {
                 The principal of a client with a certificate. With name it is the spiffe:// URI, or else \
                 the common name. With dn it is the subject in RFC 2253 form, as in Kafka: \
                 CN=orders,O=Example. Use the same value on all servers.
-                """),
+                """
+        ).shared,
         .choice(
             "tls.ciphers", \.tls.ciphers,
             about: """
@@ -49,7 +50,8 @@ extension SettingsTable {
                 """,
             takesList: true, render: { $0.joined(separator: ", ") },
             parse: { text in
-                text.unicodeScalars.split(separator: ",").map { part in
+                commaSeparated(text, before: ["spiffe://"]).unicodeScalars.split(separator: ",").map
+                { part in
                     let name = part.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed()
                     return String(String.UnicodeScalarView(name))
                 }

@@ -69,18 +69,19 @@ enum SettingsTable {
             isValid: {
                 (1...249).contains($0.utf8.count) && $0 != "." && $0 != ".."
                     && $0.utf8.allSatisfy(isNameByte)
-            }),
+            }
+        ).shared,
     ]
 
     private static let listen: [SettingDefinition] = [
         SettingDefinition(
             "listen.grpc.address", \.listen.grpcAddress,
-            range: "host:port or [IPv6]:port, port 0 to 65535",
+            range: "host:port, [IPv6]:port or :port, port 0 to 65535",
             about: """
                 Where gRPC listens. Port 0 takes one that is free. Addresses other than loopback \
                 need TLS, or insecure_allow_plaintext.
                 """,
-            render: \.description, parse: ListenAddress.init),
+            render: \.description, parse: ListenAddress.init(listening:)),
         .text(
             "listen.grpc.advertise", \.listen.grpcAdvertise, range: "host:port, or nothing",
             about: """
@@ -88,15 +89,12 @@ enum SettingsTable {
                 under another address than it listens on. Nothing for the address listened on.
                 """,
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
-        SettingDefinition(
+        .listener(
             "listen.kafka.address", \.listen.kafkaAddress,
-            range: "host:port, [IPv6]:port or none, port 0 to 65535",
             about: """
                 Where Kafka clients connect. Port 0 takes one that is free; none turns it off. \
                 Addresses other than loopback need TLS, or insecure_allow_plaintext.
-                """,
-            render: { $0?.description ?? "none" },
-            parse: { text in text == "none" ? .some(nil) : ListenAddress(text).map(Optional.some) }),
+                """),
         .text(
             "listen.kafka.advertise", \.listen.kafkaAdvertise, range: "host:port, or nothing",
             about: """
@@ -105,34 +103,28 @@ enum SettingsTable {
                 such as a published port of a container.
                 """,
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
-        SettingDefinition(
+        .listener(
             "listen.admin.address", \.listen.adminAddress,
-            range: "host:port, [IPv6]:port or none, port 0 to 65535",
             about: """
                 Where the console, the metrics and the probes are, over HTTP. Port 0 takes one that is \
                 free; none turns it off. Addresses other than loopback need TLS, or \
                 insecure_allow_plaintext. A server that cannot have the address logs an error, and \
                 works without it.
-                """,
-            render: { $0?.description ?? "none" },
-            parse: { text in text == "none" ? .some(nil) : ListenAddress(text).map(Optional.some) }),
+                """),
         .text(
             "listen.admin.advertise", \.listen.adminAdvertise, range: "a host name, or nothing",
             about: """
                 A name under which browsers reach listen.admin.address, such as that of a proxy. \
                 Addresses, localhost and the names in the certificate always work.
                 """,
-            isValid: { $0.allSatisfy { $0.isASCII && !$0.isWhitespace && $0 != ":" && $0 != "/" } }),
-        SettingDefinition(
+            isValid: { $0.utf8.allSatisfy(isNameByte) }),
+        .listener(
             "listen.peers.address", \.listen.peersAddress,
-            range: "host:port, [IPv6]:port or none, port 0 to 65535",
             about: """
                 Where the other servers of the cluster connect, for replication. Port 0 takes one \
                 that is free. With none the server works alone. Addresses other than loopback need \
                 the keys of gossip, or insecure_allow_plaintext.
-                """,
-            render: { $0?.description ?? "none" },
-            parse: { text in text == "none" ? .some(nil) : ListenAddress(text).map(Optional.some) }),
+                """),
         .text(
             "listen.peers.advertise", \.listen.peersAdvertise, range: "host:port, or nothing",
             about: """
@@ -154,62 +146,20 @@ enum SettingsTable {
     ]
 
     private static let clusterDefault = """
-        Like all topics.default.*, this is recorded when a cluster is founded; after that only \
-        `cordwood topic defaults` changes it.
+        A cluster records this default when it is founded; after that only `cordwood topic defaults` \
+        changes it.
         """
 
-    private static let topics: [SettingDefinition] = [
-        .count(
-            partitionsKey, \.partitionCountDefault, in: 1...1024,
-            about: "Partitions of a topic whose creator does not say how many."),
-        SettingDefinition(
-            "topics.default.durability", \.topicDefaults.durability,
-            range: "fsync, interval(duration or milliseconds) up to 1h, or os",
-            about: """
-                When a record counts as stored. fsync: once the disk has it; survives the loss of \
-                power. interval: at once, and the disk has it within that time. os: at once, and \
-                the disk has it when the operating system likes.
-                """,
-            render: \.settingText, parse: TopicSettings.Durability.init(settingText:)),
-        .size(
-            "topics.default.segment.bytes", \.topicDefaults.segmentBytes,
-            in: (1 << 20)...(2 << 30),
-            about: """
-                Size at which a log begins a new file. Retention removes whole files, so it works \
-                in steps of this.
-                """),
-        .milliseconds(
-            "topics.default.segment.ms", \.topicDefaults.segmentMilliseconds,
-            in: 1000...(3650 * 86_400_000), isEndless: false,
-            about: "Age at which a log begins a new file, however small the old one is."),
-        .milliseconds(
-            "topics.default.retention.ms", \.topicDefaults.retentionMilliseconds,
-            in: 0...(36_500 * 86_400_000), isEndless: true,
-            about: "Age beyond which records are deleted; -1 for no limit. \(clusterDefault)"),
-        .sizeOrUnlimited(
-            "topics.default.retention.bytes", \.topicDefaults.retentionBytes,
-            in: 0...(1 << 60),
-            about: """
-                Size of a partition beyond which its oldest records are deleted; -1 for no limit. \
-                \(clusterDefault)
-                """),
-        .size(
-            "topics.default.max.message.bytes", \.topicDefaults.messageBytesMax,
-            in: (1 << 10)...(64 << 20),
-            about: "The largest record, or batch of records, that a topic takes."),
-        .choice(
-            "topics.default.message.timestamp.type", \.topicDefaults.timestampType,
-            about: """
-                Whose times records carry: their producers' with CreateTime, or with LogAppendTime \
-                the server's when it appended them.
-                """),
-        .choice(
-            "topics.default.compression.type", \.topicDefaults.compression,
-            about: """
-                Compression codec of stored batches. `producer` keeps the producer's codec; any \
-                other value makes the server recompress batches, which costs CPU time.
-                """),
-    ]
+    private static let topics: [SettingDefinition] =
+        [
+            .count(
+                partitionsKey, \.partitionCountDefault, in: 1...1024,
+                about:
+                    "Partitions of a topic whose creator does not say how many. \(clusterDefault)")
+        ]
+        + TopicSettingDefinition.all.filter { $0.role == .configurable }.map {
+            SettingDefinition(defaultOf: $0, key: topicPrefix + $0.name, note: clusterDefault)
+        }
 
     private static let disk: [SettingDefinition] = [
         .size(
@@ -239,9 +189,11 @@ enum SettingsTable {
     ]
 
     private static let logs: [SettingDefinition] = [
-        .choice(
+        SettingDefinition(
             "log.level", \.log.level,
-            about: "The least level that is logged."
+            range: "one of \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))",
+            about: "The least level that is logged. warn, err and fatal are accepted too.",
+            render: \.rawValue, parse: Logger.Level.init(settingText:)
         ).reloaded,
         .choice(
             "log.format", \.log.format,
@@ -274,6 +226,22 @@ enum SettingsTable {
                 """
         ).reloaded
     ]
+
+    /// Turns the separators of a list into commas, where its entries may contain spaces.
+    ///
+    /// A line break separates entries, and so does a space before one of the prefixes.
+    static func commaSeparated(_ text: String, before prefixes: [String]) -> String {
+        var list = ""
+        for index in text.indices {
+            let isEntry = prefixes.contains { text[index...].hasPrefix($0) }
+            if text[index].isNewline || isEntry && list.last?.isWhitespace == true {
+                while list.last?.isWhitespace == true { list.removeLast() }
+                list.append(",")
+            }
+            if !text[index].isNewline { list.append(text[index]) }
+        }
+        return list
+    }
 
     /// Whether a text can be the name of a node or a cluster.
     @Sendable static func isName(_ text: String) -> Bool {

@@ -69,6 +69,13 @@ struct NodeTraces: Sendable {
         limit.cancel()
     }
 
+    /// Throws what a start would; connects to nothing.
+    static func check(
+        _ settings: TelemetrySettings, _ headers: CollectorHeaders, logger: Logger
+    ) async throws(Fault) {
+        try await destination(settings, headers, logger)?.1.close()
+    }
+
     /// The collector and its endpoint; `nil` if spans are not exported.
     private static func destination(
         _ settings: TelemetrySettings, _ headers: CollectorHeaders, _ logger: Logger

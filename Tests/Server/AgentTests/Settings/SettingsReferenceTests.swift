@@ -75,7 +75,7 @@ struct SettingTextTests {
             #expect(SettingText.bytes(text) == bytes)
             #expect(SettingText.bytes(SettingText.text(bytes: bytes)) == bytes)
         }
-        for text in ["", "GiB", "-1", "1.5GiB", "1Gib!", "9223372036854775807KiB", "٣MiB"] {
+        for text in ["", "GiB", "-1", "1.5B", "1Gib!", "9223372036854775807KiB", "٣MiB"] {
             #expect(SettingText.bytes(text) == nil)
         }
     }

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import Crypto
+internal import Encryption
+
+extension Settings {
+    /// The values that the cluster's status compares between servers; equal settings give equal texts.
+    var shared: [TopicOverride] {
+        var values = SettingsTable.definitions.filter(\.isShared).map { definition in
+            TopicOverride(name: definition.key, value: sharedValue(of: definition))
+        }
+        values.append(
+            TopicOverride(
+                name: ServerSettingsReview.recordLimitName,
+                value: SettingText.text(bytes: limits.recordBytes)))
+        guard listen.kafkaAddress != nil else {
+            // The status names the missing listener. The server still coordinates groups.
+            return values.filter {
+                !$0.name.hasPrefix("kafka.") || $0.name.hasPrefix("kafka.groups.")
+            }
+        }
+        // A Kafka client uses one protocol for all servers; `optional` suits both.
+        let mode = tls.mode(of: .kafka)
+        return mode == .optional
+            ? values : values + [TopicOverride(name: "tls.kafka.mode", value: mode.rawValue)]
+    }
+
+    private func sharedValue(of definition: SettingDefinition) -> String {
+        let text = definition.read(self)
+        guard definition.takesList, !text.isEmpty else { return text }
+        let list = Set(text.split(separator: ", ")).sorted().joined(separator: ", ")
+        guard definition.key == "auth.admins" else { return list }
+        // The right to read the status does not include the names of administrators.
+        return "list " + Hexadecimal.text(Array(SHA256.hash(data: Array(list.utf8)))[..<4])
+    }
+}
