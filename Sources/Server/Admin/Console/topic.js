@@ -7,6 +7,7 @@ import { live, Track, watch } from "./figures.js";
 import { ago, bytes, count, number, plain, rough, setting, short, span } from "./format.js";
 import { dialog, h, mark, Part, part, Rows, say, table } from "./dom.js";
 import { messages } from "./messages.js";
+import { DESCRIPTIONS } from "./topic-settings.js";
 import { field } from "./topics.js";
 
 /** More segments of a partition are drawn as one. */
@@ -212,22 +213,12 @@ function partitions(view, name, signal) {
   });
 }
 
-/** What the settings mean. */
-const MEANINGS = {
-  "cleanup.policy": "Whether old records go by age and size, or only the latest of each key stays.",
-  "compression.type": 'How batches are stored. "producer" keeps what producers send.',
-  "durability": "When a record counts as stored: after a sync to disk (fsync), or earlier.",
-  "max.message.bytes": "The largest batch that is taken.",
-  "message.timestamp.type": "Whose clock the records have: the producer's (CreateTime) or the server's.",
-  "replicas": "The number of servers with a copy.",
-  "retention.bytes": "A partition that is larger loses its oldest records.",
-  "retention.ms": "Records that are older go.",
-  "segment.bytes": "The size at which a new segment begins. Records go by the segment.",
-  "segment.ms": "The age at which a new segment begins.",
-};
-
 /** How to write settings, by the end of their names. */
-const EXAMPLES = { ms: "Such as 12 h or 7 d.", bytes: "Such as 64 MiB." };
+const EXAMPLES = {
+  ms: "Such as 12 h or 7 d.",
+  bytes: "Such as 64 MiB.",
+  replicas: "2 tolerates no stop: a partition takes no records while either server is down.",
+};
 
 function settings(view, name, signal) {
   const content = new Part("Settings", { class: "page tab" });
@@ -251,7 +242,7 @@ function settings(view, name, signal) {
       ...topic.settings.map((each) =>
         h(
           "tr",
-          h("th", { scope: "row" }, h("code", each.name), h("small", MEANINGS[each.name])),
+          h("th", { scope: "row" }, h("code", each.name), h("small", DESCRIPTIONS[each.name])),
           h(
             "td",
             h("span", { class: each.is_set ? "own" : "default" }, setting(each.name, each.value)),
@@ -284,7 +275,7 @@ function settings(view, name, signal) {
     dialog(
       each.name,
       [
-        h("p", MEANINGS[each.name]),
+        h("p", DESCRIPTIONS[each.name]),
         field("Value", input, EXAMPLES[/[^.]*$/.exec(each.name)[0]]),
         each.is_set && h("label.check", reset, "Use the server's default again"),
       ],

@@ -3357,7 +3357,7 @@ export function servers(view, { signal, query }) {
 """#),
         ConsoleFile(
             path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""3a4976e3f4cadae4""#,
+            etag: #""e8fa81169116d57c""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // One topic: what its partitions hold and when that goes, its records, its settings.
@@ -3368,6 +3368,7 @@ import { live, Track, watch } from "./figures.js";
 import { ago, bytes, count, number, plain, rough, setting, short, span } from "./format.js";
 import { dialog, h, mark, Part, part, Rows, say, table } from "./dom.js";
 import { messages } from "./messages.js";
+import { DESCRIPTIONS } from "./topic-settings.js";
 import { field } from "./topics.js";
 
 /** More segments of a partition are drawn as one. */
@@ -3573,22 +3574,12 @@ function partitions(view, name, signal) {
   });
 }
 
-/** What the settings mean. */
-const MEANINGS = {
-  "cleanup.policy": "Whether old records go by age and size, or only the latest of each key stays.",
-  "compression.type": 'How batches are stored. "producer" keeps what producers send.',
-  "durability": "When a record counts as stored: after a sync to disk (fsync), or earlier.",
-  "max.message.bytes": "The largest batch that is taken.",
-  "message.timestamp.type": "Whose clock the records have: the producer's (CreateTime) or the server's.",
-  "replicas": "The number of servers with a copy.",
-  "retention.bytes": "A partition that is larger loses its oldest records.",
-  "retention.ms": "Records that are older go.",
-  "segment.bytes": "The size at which a new segment begins. Records go by the segment.",
-  "segment.ms": "The age at which a new segment begins.",
-};
-
 /** How to write settings, by the end of their names. */
-const EXAMPLES = { ms: "Such as 12 h or 7 d.", bytes: "Such as 64 MiB." };
+const EXAMPLES = {
+  ms: "Such as 12 h or 7 d.",
+  bytes: "Such as 64 MiB.",
+  replicas: "2 tolerates no stop: a partition takes no records while either server is down.",
+};
 
 function settings(view, name, signal) {
   const content = new Part("Settings", { class: "page tab" });
@@ -3612,7 +3603,7 @@ function settings(view, name, signal) {
       ...topic.settings.map((each) =>
         h(
           "tr",
-          h("th", { scope: "row" }, h("code", each.name), h("small", MEANINGS[each.name])),
+          h("th", { scope: "row" }, h("code", each.name), h("small", DESCRIPTIONS[each.name])),
           h(
             "td",
             h("span", { class: each.is_set ? "own" : "default" }, setting(each.name, each.value)),
@@ -3645,7 +3636,7 @@ function settings(view, name, signal) {
     dialog(
       each.name,
       [
-        h("p", MEANINGS[each.name]),
+        h("p", DESCRIPTIONS[each.name]),
         field("Value", input, EXAMPLES[/[^.]*$/.exec(each.name)[0]]),
         each.is_set && h("label.check", reset, "Use the server's default again"),
       ],
@@ -3871,6 +3862,52 @@ export function topics(view, { signal, query }) {
   });
   return "Topics";
 }
+
+"""#),
+        ConsoleFile(
+            path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""973c0aae459b05bc""#,
+            content: #"""
+export const DESCRIPTIONS = {
+"compression.type": "Compression codec of stored batches. The value producer keeps the producer's codec; any other makes the server recompress batches, which costs CPU time.",
+"durability": "When a record is acknowledged. fsync: once it is on disk, so it survives a power loss. interval: at once, and it is synced within that time. os: at once, and the operating system decides when to write it.",
+"max.message.bytes": "The largest record, or batch of records, that the topic accepts.",
+"message.timestamp.type": "The source of record timestamps: the producer with CreateTime, the server with LogAppendTime.",
+"replicas": "The number of replicas of each partition. With auto it is three from three servers on, otherwise one.",
+"retention.bytes": "Size of a partition beyond which its oldest segments are deleted; -1 for no limit.",
+"retention.ms": "Age beyond which records are deleted, in whole segments; -1 for no limit.",
+"segment.bytes": "Size at which a new segment begins. Retention deletes whole segments.",
+"segment.ms": "Age at which a new segment begins, however small the current one is.",
+"cleanup.policy": "Fixed: compaction is not supported yet.",
+"compression.gzip.level": "Fixed: the server compresses batches at this level.",
+"compression.lz4.level": "Fixed: the server compresses batches at this level.",
+"compression.zstd.level": "Fixed: the server compresses batches at this level.",
+"delete.retention.ms": "Fixed: compaction is not supported yet.",
+"file.delete.delay.ms": "Fixed: the server does this in one way.",
+"flush.messages": "Fixed: durability says when records are synced.",
+"flush.ms": "Fixed: durability says when records are synced.",
+"follower.replication.throttled.replicas": "Fixed: the server's leader.replication.throttled.rate applies to all topics.",
+"index.interval.bytes": "Fixed: the server does this in one way.",
+"leader.replication.throttled.replicas": "Fixed: the server's leader.replication.throttled.rate applies to all topics.",
+"local.retention.bytes": "Fixed: all records are on the server's own disk.",
+"local.retention.ms": "Fixed: all records are on the server's own disk.",
+"max.compaction.lag.ms": "Fixed: compaction is not supported yet.",
+"message.downconversion.enable": "Fixed: the server does this in one way.",
+"message.format.version": "Fixed: the server does this in one way.",
+"message.timestamp.after.max.ms": "Fixed: records with any timestamp are accepted.",
+"message.timestamp.before.max.ms": "Fixed: records with any timestamp are accepted.",
+"message.timestamp.difference.max.ms": "Fixed: records with any timestamp are accepted.",
+"min.cleanable.dirty.ratio": "Fixed: compaction is not supported yet.",
+"min.compaction.lag.ms": "Fixed: compaction is not supported yet.",
+"min.insync.replicas": "Acknowledged records are on a majority of the replicas; a larger value is refused.",
+"preallocate": "Fixed: the server does this in one way.",
+"remote.log.copy.disable": "Fixed: all records are on the server's own disk.",
+"remote.log.delete.on.disable": "Fixed: all records are on the server's own disk.",
+"remote.storage.enable": "Fixed: all records are on the server's own disk.",
+"segment.index.bytes": "Fixed: the server does this in one way.",
+"segment.jitter.ms": "Fixed: the server does this in one way.",
+"unclean.leader.election.enable": "Fixed: a majority of the replicas has every acknowledged record."
+};
 
 """#),
     ]
