@@ -34,7 +34,7 @@ extension Node {
             if let address = addresses.peers {
                 let entrance = ClusterEntrance(
                     store: store, address: address, grpc: addresses.grpc, host: host,
-                    keys: preparation.keys, tls: try preparation.serverTLS(settings),
+                    keys: preparation.keys, tls: preparation.serverTLS(settings),
                     grpcTLS: preparation.tls.flatMap { settings.tlsPort($0, for: .grpc) },
                     settings: settings)
                 cluster = try await NodeCluster.enter(
