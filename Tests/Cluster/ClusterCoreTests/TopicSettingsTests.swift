@@ -28,7 +28,7 @@ struct TopicSettingsTests {
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
             ("preallocate", "true", "one way"),
             ("flush.messages", "1", "durability"),
-            ("min.insync.replicas", "5", "1…4"),
+            ("min.insync.replicas", "5", "1 to 4"),
             ("unclean.leader.election.enable", "true", "a majority of the replicas"),
         ])
     func facts(_ name: String, _ value: String, _ reason: String) throws {
