@@ -43,6 +43,8 @@ public struct SerfSettings: Sendable, Equatable {
     public var queryTimeoutMult = 16
     /// Whether members vote on a conflict over this node's name; without a majority it stops.
     public var resolvesConflicts = true
+    /// The tags that reveal a node that was restarted at another address; `nil` for none.
+    public var successionTags: SuccessionTags?
     /// Whether the node estimates round trips from network coordinates (Vivaldi).
     public var keepsCoordinates = true
     /// The maximum number of members of any status; further ones are refused.

@@ -36,11 +36,18 @@ public protocol MemberlistDelegate {
     mutating func updated(_ node: SwimNode, at now: Moment)
     /// Reports a node that is gone; its state is dead or left.
     mutating func left(_ node: SwimNode, at now: Moment)
+    /// Whether a node at another address is a later run of a suspect or dead one, and takes its name.
+    func isSuccessor(_ other: Alive, of known: SwimNode) -> Bool
     /// Reports a node that claims the name of another address, possibly of this node.
     mutating func conflicted(known: SwimNode, other: Alive, at now: Moment)
     /// Receives a message for this layer, without the leading type byte 8.
     mutating func received(
         userMessage: [UInt8], at now: Moment, into effects: inout [SwimEffect])
+}
+
+extension MemberlistDelegate {
+    /// Always `false`.
+    public func isSuccessor(_ other: Alive, of known: SwimNode) -> Bool { false }
 }
 
 /// A delegate without a layer above: no user messages, and all nodes are admitted.

@@ -13,7 +13,7 @@ struct SerfLayer: Sendable {
     enum Errand: Sendable, Equatable {
         /// Sends a Serf message, from its type byte on, alone in a packet.
         case send([UInt8], to: Endpoint)
-        /// Starts a push/pull with a failed node that may be back.
+        /// Starts a push/pull with a failed node that may be back, or to claim this node's name.
         case exchange(with: Endpoint)
     }
 
@@ -50,6 +50,8 @@ struct SerfLayer: Sendable {
     var nextReap: Moment?
     /// When to retry a failed member next.
     var nextReconnect: Moment?
+    /// When to claim this node's name again, which members still give to an earlier run.
+    var nextClaim: Moment?
     /// Whether the push/pull being merged belongs to a join that does not replay old events.
     var ignoresOldEvents = false
 

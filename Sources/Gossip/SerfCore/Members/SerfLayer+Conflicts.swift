@@ -7,6 +7,11 @@ internal import SwimCore
 extension SerfLayer {
     mutating func conflicted(known: SwimNode, other: Alive, at now: Moment) {
         self.now = max(self.now, now)
+        if known.name == name, isLater(known.meta, than: other.meta) {
+            // Members accept this run once they suspect the earlier one.
+            nextClaim = nextClaim ?? self.now + settings.swim.probeInterval / 2
+            return
+        }
         observe(
             .nameConflict(node: known.name, known: known.endpoint, other: other.endpoint))
         // Only the two nodes that share a name resolve the conflict.
@@ -23,6 +28,25 @@ extension SerfLayer {
             // Too many queries are open. The next gossip reports the conflict again.
             observe(.queryDropped(name: question.name))
         }
+    }
+
+    func isSuccessor(_ other: Alive, of known: SwimNode) -> Bool {
+        isLater(other.meta, than: known.meta)
+    }
+
+    private func isLater(_ meta: [UInt8], than earlier: [UInt8]) -> Bool {
+        settings.successionTags?.areLater(Self.tags(of: meta), than: Self.tags(of: earlier))
+            ?? false
+    }
+
+    /// Announces this node to a random member, whose answer shows whether it must be repeated.
+    mutating func claimName() {
+        nextClaim = nil
+        let others = members.names(of: .alive).filter { $0 != name }
+        guard phase == .running, let other = others.randomElement(using: &random),
+            let record = members[other]
+        else { return }
+        errands.append(.exchange(with: record.member.endpoint))
     }
 
     /// Returns this node's record of a name; `nil` for its own name, which others decide on.

@@ -16,12 +16,14 @@ extension SerfLayer {
             nextReconnect = now + settings.reconnectInterval
             reconnect()
         }
+        if let due = nextClaim, due <= now { claimName() }
         endDueQueries()
     }
 
     /// When ``tick()`` is due next.
     var nextDeadline: Moment? {
-        .earliest(of: nextReap, nextReconnect, asked.lazy.map(\.deadline).min())
+        let upkeep = Moment.earliest(of: nextReap, nextReconnect, nextClaim)
+        return .earliest(of: upkeep, asked.lazy.map(\.deadline).min(), nil)
     }
 
     private mutating func reap() {

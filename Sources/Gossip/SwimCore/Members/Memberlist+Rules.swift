@@ -34,7 +34,8 @@ extension Memberlist {
         }
         let known = record.node
         let takesOver = alive.endpoint != known.endpoint
-        if takesOver, !mayBeReplaced(known) {
+        let succeeds = takesOver && known.state != .alive && delegate.isSuccessor(alive, of: known)
+        if takesOver, !succeeds, !mayBeReplaced(known) {
             effects.append(
                 .observe(
                     .conflict(node: known.name, known: known.endpoint, other: alive.endpoint)))

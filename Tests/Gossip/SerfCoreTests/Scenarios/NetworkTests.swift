@@ -264,6 +264,40 @@ import Testing
         #expect(isThere)
     }
 
+    @Test(
+        "a later run takes its name at another address once the earlier one is suspected",
+        arguments: 0..<10 as Range<UInt64>)
+    func succession(seed: UInt64) {
+        let network = TestNetwork()
+        func add(_ name: String, id: String, run: Int, at address: UInt32? = nil) -> Int {
+            let site = network.add(
+                name, tags: ["id": id, "run": "\(run)"], at: address, seed: seed
+            ) {
+                $0.resolvesConflicts = false
+                $0.successionTags = SuccessionTags(identity: "id", generation: "run")
+            }
+            if site > 0 { network.join(site, to: [0]) }
+            return site
+        }
+        func isKnown(_ site: Int) -> Bool {
+            [0, 2].allSatisfy { other in
+                let member = network.sites[other].serf.member(named: "b")
+                return member?.status == .alive && member?.endpoint == network.sites[site].endpoint
+            }
+        }
+        for name in ["a", "b", "c"] { _ = add(name, id: name, run: 1) }
+        network.run(for: .seconds(5))
+        let copy = add("b", id: "b", run: 2, at: 20)
+        network.run(for: .seconds(10))
+        #expect(isKnown(1), "a living member keeps its name")
+        network.kill(copy)
+        network.kill(1)
+        let stranger = add("b", id: "other", run: 2, at: 21)
+        let moved = add("b", id: "b", run: 2, at: 22)
+        let isThere = network.run(within: .seconds(6)) { _ in isKnown(moved) }
+        #expect(isThere && !isKnown(stranger))
+    }
+
     @Test("a failed member is declared as left everywhere, or forgotten", arguments: [true, false])
     func forceLeave(prune: Bool) {
         let network = TestNetwork()
