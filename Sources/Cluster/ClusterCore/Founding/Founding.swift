@@ -95,11 +95,26 @@ public struct Founding: Sendable, Equatable {
             }
             return .promise(notices(of: 0, others)[0].store)
         }
+        // A name with several addresses makes each of their servers the only seed.
+        if seeds.count == 1, notices(of: 0, others).contains(where: { $0.store < store }) {
+            return .wait("the cluster that another server at \(seeds[0]) founds")
+        }
         let flaws = seeds.indices.dropFirst().compactMap { place in
             flaw(of: place, others).map { "\(seeds[place]) \($0)" }
         }
         return flaws.isEmpty
             ? .found : .wait("all seeds, to found the cluster: " + flaws.joined(separator: "; "))
+    }
+
+    /// Whether a server that is alone in an unused cluster gives that up, and begins as a new one.
+    ///
+    /// It keeps the cluster unless another one exists or will be founded: its seeds may be waiting to
+    /// join this one.
+    ///
+    /// - Parameter seedsFound: Whether the first seed founds a cluster, as with `cluster.expect`.
+    public func givesUpUnusedCluster(_ others: [Sighting], seedsFound: Bool) -> Bool {
+        seedsFound && place != 0
+            || others.contains { $0.isAlive && $0.membership.map { $0.cluster != store } == true }
     }
 
     /// The places of seeds that no server has taken.

@@ -40,6 +40,10 @@ public struct ClusterProblem: Sendable, Equatable {
         case sameName = "same-name"
         /// A server waits until the cluster admits it.
         case notAdmitted = "not-admitted"
+        /// Servers with this cluster's name belong to another cluster, or to none.
+        case foreignCluster = "foreign-cluster"
+        /// A copy of a server's data directory runs elsewhere, and was refused.
+        case copyRefused = "copy-refused"
         /// A server takes no part in gossip.
         case gossipEnded = "gossip-ended"
         /// A server in maintenance, or one that is drained.

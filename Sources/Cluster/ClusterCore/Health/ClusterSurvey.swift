@@ -52,6 +52,7 @@ public struct ClusterSurvey: Sendable, Equatable {
         judgeModes(&health)
         judgeReplicaCounts(&health)
         judgeNewcomers(&health)
+        MembershipReview(of: self).judge(&health)
         judgeClocks(&health)
         judgeRuleFiles(&health)
         judgeClientPorts(&health)

@@ -23,6 +23,7 @@ internal import Bytes
 ///      …  list of client ports: text name, u8 1 if it requires authentication
 ///      …  settings: the topic defaults of its configuration
 ///      …  settings: those of its configuration that must agree across the cluster
+///      …  list of refused copies of members: text name, text reason
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -54,10 +55,7 @@ extension ServerReport {
             bytes.appendBigEndian(failure.partition)
             bytes.appendText(failure.reason.shortened)
         }
-        bytes.appendList(refusals) { refusal, bytes in
-            bytes.appendText(refusal.name.shortened)
-            bytes.appendText(refusal.reason.shortened)
-        }
+        bytes.appendRefusals(refusals)
         bytes.appendList(oldCopies) { $1.appendBigEndian($0) }
         bytes.append(plaintext.rawValue)
         bytes.appendList(key) { $1.append($0) }
@@ -69,6 +67,7 @@ extension ServerReport {
         bytes.appendSettings(topicDefaults ?? [])
         bytes.appendSettings(
             sharedSettings.map { TopicOverride(name: $0.name, value: $0.value.shortened) })
+        bytes.appendRefusals(copies)
         return bytes
     }
 
@@ -102,9 +101,7 @@ extension ServerReport {
                     topic: try reader.topicID(), partition: try reader.integer(),
                     reason: try reader.text())
             }
-            refusals = try reader.list { reader throws(EventReader.Malformed) in
-                Refusal(name: try reader.text(), reason: try reader.text())
-            }
+            refusals = try reader.refusals()
             oldCopies = reader.isAtEnd ? [] : try reader.servers()
             plaintext =
                 reader.isAtEnd ? .refused : Plaintext(rawValue: try reader.integer()) ?? .refused
@@ -114,13 +111,29 @@ extension ServerReport {
             let defaults = reader.isAtEnd ? [] : try reader.settings()
             topicDefaults = defaults.isEmpty ? nil : defaults
             sharedSettings = reader.isAtEnd ? [] : try reader.settings()
+            copies = reader.isAtEnd ? [] : try reader.refusals()
         } catch {
             return nil
         }
     }
 }
 
+extension [UInt8] {
+    fileprivate mutating func appendRefusals(_ refusals: [ServerReport.Refusal]) {
+        appendList(refusals) { refusal, bytes in
+            bytes.appendText(refusal.name.shortened)
+            bytes.appendText(refusal.reason.shortened)
+        }
+    }
+}
+
 extension EventReader {
+    fileprivate mutating func refusals() throws(Malformed) -> [ServerReport.Refusal] {
+        try list { reader throws(Malformed) in
+            ServerReport.Refusal(name: try reader.text(), reason: try reader.text())
+        }
+    }
+
     fileprivate mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
 
     fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {

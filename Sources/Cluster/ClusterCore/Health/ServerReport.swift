@@ -126,6 +126,8 @@ public struct ServerReport: Sendable, Equatable {
     /// The server's values of the settings that must agree across a cluster; empty from an earlier
     /// release.
     public var sharedSettings: [TopicOverride] = []
+    /// The copies of members that the server has refused, named with their addresses.
+    public var copies: [Refusal] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

@@ -81,6 +81,13 @@ extension ClusterState {
         return .server(number)
     }
 
+    /// Whether a server was removed or given up.
+    ///
+    /// Numbers only grow, so a state from before the server's admission says `false`.
+    public func hasRemoved(_ number: UInt32) -> Bool {
+        number > 0 && number <= lastServer && server(number) == nil
+    }
+
     /// The latest other server with a name.
     public func namesake(of store: StoreID, named name: String) -> UInt32? {
         servers.last { $0.name == name && $0.store != store }?.number

@@ -28,6 +28,29 @@ struct FoundingTests {
         if case .wait(let reason) = step { reason } else { nil }
     }
 
+    @Test("of the servers that answer to the name of an only seed, one founds")
+    func onlySeed() {
+        let servers = [(0, 1), (0, 2), (nil, 3)].map { (place: Int?, store: Int) in
+            Founding(seeds: ["a"], list: "l", place: place, store: Self.store(store))
+        }
+        let steps = servers.map { own in own.step(servers.filter { $0 != own }.map { seen($0) }) }
+        #expect(steps.map { $0 == .found } == [true, false, false])
+        #expect(servers[0].step([member(of: 2, store: 2)]) == .join([Self.store(2)]))
+    }
+
+    @Test("an unused cluster is given up only for one that exists or will be founded")
+    func unusedCluster() {
+        let (first, second) = (server(0, store: 1), server(1, store: 1))
+        #expect(first.givesUpUnusedCluster([member(of: 2, store: 2)], seedsFound: false))
+        #expect(second.givesUpUnusedCluster([], seedsFound: true))
+        #expect(!second.givesUpUnusedCluster([], seedsFound: false))
+        let others = [
+            member(of: 2, store: 2, isAlive: false), member(of: 1, store: 3),
+            seen(server(2, store: 4)),
+        ]
+        #expect(!first.givesUpUnusedCluster(others, seedsFound: true))
+    }
+
     @Test("the first seed founds once all others have promised to join it")
     func first() {
         let first = server(0, store: 1)

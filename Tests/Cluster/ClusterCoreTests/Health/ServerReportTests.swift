@@ -26,9 +26,11 @@ struct ServerReportTests {
         00000001 0000000d 02 00000002 0e0f 00000001 10
         00000001 0001 65 01
         0000
+        0000
+        00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [2, 10, 15, 21, 22, 30]
+    private static let laterCounts = [4, 6, 8, 16, 21, 27, 28, 36]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -61,24 +63,29 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(10))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(16))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(15))) == earlier)
-        earlier.key = []
         #expect(ServerReport(Array(report.encoded.dropLast(21))) == earlier)
+        earlier.key = []
+        #expect(ServerReport(Array(report.encoded.dropLast(27))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(22))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(30))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(36))) == earlier)
     }
 
-    @Test("ends with the topic defaults of the server's configuration")
-    func topicDefaults() {
+    @Test("has the topic defaults and the shared settings of the server's configuration")
+    func settings() {
         var report = report
         report.topicDefaults = [TopicOverride(name: "f", value: "g")]
-        #expect(report.encoded.suffix(8) == [0, 1, 0, 1, 0x66, 0, 1, 0x67])
+        let earlier = report
+        report.sharedSettings = [TopicOverride(name: "h", value: "i")]
+        #expect(
+            report.encoded.dropLast(4).suffix(16)
+                == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(8))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(12))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(20))) == self.report)
     }
 
     @Test("shortens texts that are longer than a report allows")
