@@ -308,6 +308,7 @@ extension Broker {
         let lost = threads.lost.all
         link.refuse(lost)
         link.setPeers(
-            cluster.peers(of: threads.identity.store).filter { !lost.contains($0.number) })
+            cluster.peers(of: threads.identity.store).filter { !lost.contains($0.number) },
+            lastServer: cluster.lastServer)
     }
 }

@@ -99,6 +99,7 @@ extension Broker {
             ruleFiles: ruleFiles.withLock { $0 }, clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
         report.sharedSettings = settings.sharedSettings.values
+        report.copies = threads.link?.refusedCopies ?? []
         return report
     }
 

@@ -10,6 +10,11 @@ public import Replication
 public protocol ClusterLink: Sendable {
     /// Sets the servers to be connected to.
     func setPeers(_ peers: [PeerServer])
+    /// Sets the servers to be connected to, and the highest number that the cluster has given: other
+    /// servers up to it were removed, and those above it are newer than this server's state.
+    func setPeers(_ peers: [PeerServer], lastServer: UInt32)
+    /// The copies of members that were refused lately.
+    var refusedCopies: [ServerReport.Refusal] { get }
     /// Sets the servers to be refused, since they were given up as lost for good.
     func refuse(_ lost: Set<UInt32>)
     /// Sends a message between replicas; drops it if its server cannot be reached.
@@ -25,6 +30,8 @@ public protocol ClusterLink: Sendable {
 }
 
 extension ClusterLink {
+    public func setPeers(_ peers: [PeerServer], lastServer: UInt32) { setPeers(peers) }
+    public var refusedCopies: [ServerReport.Refusal] { [] }
     public func refuse(_ lost: Set<UInt32>) {}
     public func waitingSize(for server: UInt32) -> Int { 0 }
 }
