@@ -23,6 +23,7 @@ public final class ServerStore: Sendable {
     public init(_ path: String, on fileSystem: any FileSystem) throws(Fault) {
         lock = try DataDirectory.lock(path, on: fileSystem)
         directory = try DataDirectory(path, on: fileSystem)
+        try UnusedStore(directory: directory).finishReset()
         state = Mutex(try directory.readMembership())
         promised = Mutex(try directory.readPromise())
     }
@@ -38,7 +39,7 @@ public final class ServerStore: Sendable {
     /// The cluster that the store belongs to; `nil` before it has founded or joined one.
     public var membership: StoreMembership? { state.withLock { $0 } }
 
-    /// Whether the store has topics of its own, so that it founds a cluster and joins none.
+    /// Whether the store has topics of its own, so that it joins no cluster before ``reset()``.
     public var hasTopics: Bool {
         get throws(Fault) {
             do throws(FileError) {
@@ -47,6 +48,24 @@ public final class ServerStore: Sendable {
                 throw Fault(error)
             }
         }
+    }
+
+    /// Whether the store never held a record, a topic of a user, a setting, a user, a rule or an
+    /// offset of a group, and never was in a cluster with another server.
+    ///
+    /// Reads the logs, which blocks; the broker must not be open.
+    ///
+    /// - Parameter bookTopic: The topic that the server creates by itself.
+    public func isUnused(bookTopic: String) -> Bool {
+        guard promise == nil, membership.map({ $0.cluster == id }) ?? true else { return false }
+        return UnusedStore(directory: directory).isUnused(by: id, bookTopic: bookTopic)
+    }
+
+    /// Makes a new store of one that ``isUnused(bookTopic:)``; it keeps its id.
+    public func reset() throws(Fault) {
+        try directory.write([UnusedStore.marker], to: directory.membershipPath)
+        state.withLock { $0 = nil }
+        try UnusedStore(directory: directory).finishReset()
     }
 
     /// The store whose cluster this one has promised to join, if it has.
@@ -102,7 +121,7 @@ public final class ServerStore: Sendable {
 }
 
 extension DataDirectory {
-    private var membershipPath: String { path + "/cluster.id" }
+    var membershipPath: String { path + "/cluster.id" }
 
     /// Reads `cluster.id`.
     func readMembership() throws(Fault) -> StoreMembership? {
@@ -151,7 +170,7 @@ extension DataDirectory {
     /// Replaces a file of lines.
     ///
     /// A server has to start on a full disk as well, so the file may take the room of the reserve.
-    private func write(_ lines: [String], to file: String) throws(Fault) {
+    fileprivate func write(_ lines: [String], to file: String) throws(Fault) {
         let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
         do throws(FileError) {
             do throws(FileError) {

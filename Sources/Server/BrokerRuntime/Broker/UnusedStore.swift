@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import Records
+internal import Replication
+
+/// Recognizes a data directory in which nobody has stored anything, and empties it.
+///
+/// ```
+/// replace cluster.id by a marker ──▶ remove logs and votes ──▶ remove cluster.id
+/// ```
+///
+/// A start that finds the marker finishes the removal. Earlier releases cannot read it and do not
+/// start, so they cannot store anything that would be removed then.
+struct UnusedStore {
+    let directory: DataDirectory
+
+    /// The only line of `cluster.id` while the directory is emptied.
+    static let marker = "cordwood-reset-1"
+    /// A larger file in a log counts as use without being read, in bytes.
+    private static let fileSizeMax: UInt64 = 16 << 20
+
+    private var files: any FileSystem { directory.fileSystem }
+
+    // MARK: Inspection
+
+    /// Whether the directory holds only what a server writes when it starts alone.
+    ///
+    /// Changes nothing. Whatever is damaged, unknown or unreadable counts as use.
+    func isUnused(by store: StoreID, bookTopic: String) -> Bool {
+        do {
+            guard try files.status(of: directory.path + "/" + GroupStorage.folder) == nil,
+                let events = try events()
+            else { return false }
+            var use = StoreUse(of: store, bookTopic: bookTopic)
+            for event in events { use.add(event) }
+            let (folders, strays) = try directory.partitions()
+            guard !use.isUsed, strays.isEmpty else { return false }
+            return try folders.allSatisfy { folder in
+                let log = try soundLog(in: directory.path(of: folder))
+                return log?.recordCount == 0 && log?.endOffset == 0
+            }
+        } catch {
+            // The start that follows reports it.
+            return false
+        }
+    }
+
+    /// The extent of a small log; `nil` if it is large or damaged, or has removed records.
+    private func soundLog(in folder: String) throws -> (recordCount: Int, endOffset: Int64)? {
+        let names = try files.list(folder)
+        if names.isEmpty { return (0, 0) }
+        for name in names {
+            let size = try files.status(of: folder + "/" + name)?.size ?? 0
+            guard size <= Self.fileSizeMax else { return nil }
+        }
+        let report = try LogVerifier.verify(directory: folder, on: files)
+        guard report.isSound, report.strayNames.isEmpty, report.givenUp.isEmpty,
+            report.segmentCount <= 1, report.offsets.lowerBound == 0
+        else { return nil }
+        return (report.recordCount, report.offsets.upperBound)
+    }
+
+    /// All events of the metadata log, committed or not; `nil` if any may be missing.
+    private func events() throws -> [ClusterEvent]? {
+        guard let log = try soundLog(in: directory.metadata) else { return nil }
+        var events: [ClusterEvent] = []
+        for name in try files.list(directory.metadata) where name.hasSuffix(".store") {
+            let path = directory.metadata + "/" + name
+            var batches: [(position: UInt64, size: Int)] = []
+            try SegmentDump.dump(path: path, on: files) { item in
+                guard case .frame(let frame, let start, _) = item, frame.kind == .batch else {
+                    return
+                }
+                batches.append((start + UInt64(FrameHeader.size), frame.payloadLength))
+            }
+            let file = try files.open(path, .read)
+            for batch in batches {
+                let bytes = try file.bytes(at: batch.position, count: batch.size)
+                let records = try bytes.withUnsafeBytes { try RecordBatch.decode($0) }
+                events += records.compactMap { ClusterEvent($0.value ?? []) }
+            }
+        }
+        return events.count == log.recordCount ? events : nil
+    }
+
+    // MARK: Removal
+
+    /// Removes all that a server has written except the store's id, if `cluster.id` is the marker.
+    func finishReset() throws(Fault) {
+        do throws(FileError) {
+            let path = directory.membershipPath
+            let marker = Array((Self.marker + "\n").utf8)
+            guard try files.status(of: path) != nil,
+                try files.open(path, .read).bytes(at: 0, count: marker.count + 1) == marker
+            else { return }
+            for name in try files.list(directory.path + "/partitions") {
+                if let folder = ReplicaFolder(name: name) { try directory.remove(folder) }
+            }
+            try directory.syncPartitions()
+            for name in try files.list(directory.metadata) {
+                try files.remove(directory.metadata + "/" + name)
+            }
+            try files.syncDirectory(directory.metadata)
+            for name in try files.list(directory.path)
+            where name.hasPrefix(HardStateJournal.name) || name == ArrivalFile.name {
+                try files.remove(directory.path + "/" + name)
+            }
+            try files.syncDirectory(directory.path)
+            try files.remove(path)
+            try files.syncDirectory(directory.path)
+        } catch {
+            throw Fault(error)
+        }
+    }
+}

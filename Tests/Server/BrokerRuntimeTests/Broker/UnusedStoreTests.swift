@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import BrokerRuntime
+import ClusterCore
+import Disk
+import Faults
+import SimulatedDisk
+import Testing
+
+@Suite("An unused store")
+struct UnusedStoreTests {
+    /// A disk on which a server has run alone.
+    private func disk(seed: UInt64 = 0, topic: String = "default") async throws
+        -> SimulatedFileSystem
+    {
+        let disk = SimulatedFileSystem(seed: seed)
+        let broker = try BrokerFixture.open(disk)
+        _ = try await broker.createTopic(topic, partitionCount: 2, settings: [:])
+        await broker.close()
+        return disk
+    }
+
+    @Test("is recognized without a change of the disk; another topic or damage counts as use")
+    func inspection() async throws {
+        let disk = try await disk()
+        let store = try ServerStore("/data", on: disk)
+        let calls = disk.mutatingCalls
+        #expect(store.isUnused(bookTopic: "default"))
+        #expect(!store.isUnused(bookTopic: "other"))
+        #expect(disk.mutatingCalls == calls)
+        try disk.open("/data/meta/00000000000000000000.store", .readWrite).truncate(to: 100)
+        #expect(!store.isUnused(bookTopic: "default"))
+    }
+
+    @Test("is whole or new after a power cut at any step of its reset")
+    func powerCuts() async throws {
+        for step in 1...200 {
+            let disk = try await disk(seed: UInt64(step))
+            let id: StoreID
+            do {
+                let store = try ServerStore("/data", on: disk)
+                try store.found()
+                id = store.id
+                disk.crashAfter(calls: step)
+                // It fails at the step, unless it has fewer.
+                try? store.reset()
+            }
+            let isComplete = !disk.isStopped
+            disk.crashAfter(calls: nil)
+            disk.crash()
+            let store = try ServerStore("/data", on: disk)
+            #expect(store.id == id)
+            #expect(store.isUnused(bookTopic: "default"))
+            let isWhole = store.membership != nil
+            #expect(try disk.list("/data/partitions").count == (isWhole ? 2 : 0), "step \(step)")
+            #expect(try disk.list("/data/meta").isEmpty != isWhole, "step \(step)")
+            #expect(try (disk.status(of: "/data/hardstate") != nil) == isWhole, "step \(step)")
+            guard isComplete else { continue }
+            #expect(!isWhole && step > 10)
+            return
+        }
+        Issue.record("the reset does not end")
+    }
+}
