@@ -111,7 +111,7 @@ final class AcceptedHandler: ChannelInboundHandler {
         // The event loop cannot wait for the answer. The task ends with it, and its result is
         // dropped if the connection has closed.
         Task {
-            let request = PeerCall(from: peer, kind: call.kind, payload: call.payload)
+            let request = IncomingCall(from: peer, kind: call.kind, payload: call.payload)
             let answer = Answer(id: call.id, result: await delegate.answer(request))
             loop.execute {
                 me.value.callCount -= 1

@@ -34,6 +34,8 @@ final class FrameHandler: ChannelInboundHandler {
     private var deadline: Scheduled<Void>?
     private var context: ChannelHandlerContext?
     private var isClosing = false
+    /// The other server, while the delegate counts the connection as open.
+    private var announced: PeerIdentity?
     /// Received bytes that were not read yet.
     ///
     /// If a write fails while frames are read, SwiftNIO delivers the rest of the socket's bytes
@@ -68,6 +70,7 @@ final class FrameHandler: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         deadline?.cancel()
         self.context = nil
+        if let peer = announced.take() { network.delegate.closed(to: peer) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -134,6 +137,10 @@ final class FrameHandler: ChannelInboundHandler {
             return
         }
         context.fireUserInboundEventTriggered(Opened(peer: peer))
+        guard self.context != nil else { return }
+        // Last, since the delegate may have this connection judged again and closed.
+        announced = peer
+        network.delegate.opened(to: peer)
     }
 
     private func send(_ replies: [Handshake.Reply]) {

@@ -50,7 +50,9 @@ final class NetworkContext: Sendable {
 
     /// Begins a handshake on an accepted connection.
     func listening() -> Handshake {
-        .listening(hello, keys: keys.withLock { $0 }) { [delegate] in delegate.judge($0) }
+        var hello = hello
+        hello.identity.clusterName = ""
+        return .listening(hello, keys: keys.withLock { $0 }) { [delegate] in delegate.judge($0) }
     }
 
     private var hello: Hello {

@@ -146,7 +146,7 @@ public final class PeerNetwork: Sendable {
 
     /// Closes all connections and fails all calls.
     ///
-    /// The delegate is not told, and is not called afterwards; answers that it is still making are
+    /// No server is reported as lost, and the delegate is not called afterwards; answers that it is still making are
     /// dropped. A closed network cannot start again.
     public func close() async {
         let (listener, links) = state.withLock { state in

@@ -26,6 +26,12 @@ public protocol PeerNetworkDelegate: Sendable {
     /// Another server has told this one to stop, for this reason.
     func dismissed(_ reason: String)
 
+    /// Notes a connection on which both servers have accepted each other, whichever opened it.
+    func opened(to other: PeerIdentity)
+
+    /// Notes the end of such a connection.
+    func closed(to other: PeerIdentity)
+
     /// Takes a message for this server's replicas.
     ///
     /// - Parameter whenProcessed: To be called once, on any thread, when the message was processed
@@ -36,7 +42,7 @@ public protocol PeerNetworkDelegate: Sendable {
     func told(from server: UInt32, kind: UInt16, payload: [UInt8])
 
     /// Answers a call of another server, which may be new and without a number.
-    func answer(_ call: PeerCall) async -> Result<[UInt8], Fault>
+    func answer(_ call: IncomingCall) async -> Result<[UInt8], Fault>
 
     /// Notes that a wanted server can be reached; the time to tell it all state.
     func connected(_ server: UInt32)
@@ -49,10 +55,12 @@ public protocol PeerNetworkDelegate: Sendable {
 extension PeerNetworkDelegate {
     public func dismisses(_ other: PeerIdentity) -> Bool { false }
     public func dismissed(_ reason: String) {}
+    public func opened(to other: PeerIdentity) {}
+    public func closed(to other: PeerIdentity) {}
 }
 
 /// A call of another server.
-public struct PeerCall: Sendable {
+public struct IncomingCall: Sendable {
     /// The calling server.
     public var from: PeerIdentity
     /// The meaning of the call, defined by the callers.

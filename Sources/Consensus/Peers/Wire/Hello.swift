@@ -17,14 +17,17 @@ internal import CommitLog
 ///  25   4  server number; 0: none     97   …  name, release: 2 length, UTF-8
 ///  29  16  store                      …   1  number of earlier starts, at most 64
 ///                                     …  16  each: incarnation, mark
+///                                     …   …  cluster name, address: 2 length, UTF-8
 ///                                           later versions may append fields
 /// ```
 ///
-/// Earlier releases end after the texts.
+/// A hello may end after the release, and after the earlier starts.
 struct Hello: Sendable, Equatable {
     private static let magicValue: UInt32 = 0x4357_5052
-    /// The maximum size of the name and of the release.
+    /// The maximum size of the names and of the release.
     private static let textSizeMax = 64
+    /// The maximum size of the address: that of a host name, and a port.
+    private static let addressSizeMax = 300
 
     var identity: PeerIdentity
     /// A random number for this connection.
@@ -50,12 +53,15 @@ struct Hello: Sendable, Equatable {
         bytes.appendBigEndian(expectedStore)
         bytes.append(text: identity.name, sizeMax: Self.textSizeMax)
         bytes.append(text: identity.release, sizeMax: Self.textSizeMax)
-        guard !identity.lineage.isEmpty else { return bytes }
+        guard !identity.lineage.isEmpty || !identity.clusterName.isEmpty else { return bytes }
         bytes.append(UInt8(identity.lineage.count))
         for start in identity.lineage {
             bytes.appendBigEndian(start.incarnation)
             bytes.appendBigEndian(start.mark)
         }
+        guard !identity.clusterName.isEmpty else { return bytes }
+        bytes.append(text: identity.clusterName, sizeMax: Self.textSizeMax)
+        bytes.append(text: identity.address, sizeMax: Self.addressSizeMax)
         return bytes
     }
 }
@@ -83,6 +89,12 @@ extension Hello {
                 start: PeerIdentity.Start(incarnation: incarnation, mark: mark), lineage: lineage,
                 name: name, release: release, versions: lowest...highest),
             nonce: nonce, expectedServer: expectedServer, expectedStore: expectedStore)
+        guard !reader.isAtEnd else { return }
+        guard let clusterName = reader.text(sizeMax: Self.textSizeMax),
+            let address = reader.text(sizeMax: Self.addressSizeMax)
+        else { throw .malformed("a hello") }
+        identity.clusterName = clusterName
+        identity.address = address
     }
 
     private static func lineage(_ reader: inout FieldReader) -> [PeerIdentity.Start]? {

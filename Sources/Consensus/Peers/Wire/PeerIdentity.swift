@@ -41,6 +41,13 @@ public struct PeerIdentity: Sendable, Equatable {
     public var release: String
     /// The versions of the protocol that the server speaks.
     public var versions: ClosedRange<UInt16>
+    /// `cluster.name`; empty for releases that do not send it.
+    ///
+    /// Only the server that opens a connection sends it. So a cluster refuses its renamed copies
+    /// itself, and knows of them.
+    public var clusterName = ""
+    /// The server's address for other servers, as `host:port`; sent with ``clusterName``.
+    public var address = ""
 
     /// Creates an identity.
     public init(

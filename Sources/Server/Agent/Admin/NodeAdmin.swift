@@ -54,6 +54,7 @@ struct NodeAdmin: Sendable {
         let (broker, tls, gate, logger) = (parts.broker, parts.tls, parts.gate, parts.logger)
         let advertised = parts.settings.listen.adminAdvertise.lowercased()
         let guarded = GuardedBroker(broker)
+        let membership = parts.cluster?.membership
         return AdminParts(
             host: address.host, port: address.port,
             isOwnName: { $0 == advertised || tls?.isForHost($0) == true },
@@ -76,17 +77,22 @@ struct NodeAdmin: Sendable {
                 page.addProcess(since: broker.meters.startTime)
                 if let end = tls?.certificateEnd { page.add(.certificateEnd, Double(end)) }
             },
-            obstacles: { obstacles(of: broker, gate) })
+            obstacles: { obstacles(of: broker, gate, membership) })
     }
 
     private static func obstacles(
-        of broker: Broker, _ gate: ClientGate
+        of broker: Broker, _ gate: ClientGate, _ membership: StoreMembership?
     ) -> [AdminParts.Obstacle] {
         var obstacles: [AdminParts.Obstacle] = []
         if !gate.isOpen {
             obstacles.append(.init("starting", "the server waits for the state of its cluster"))
         } else if !broker.reachesCluster {
             obstacles.append(.init("isolated", "the server does not reach most of its cluster"))
+        } else if let membership,
+            broker.clusterState.server(membership.server)?.start?.id != membership.start
+        {
+            // Its own connections do not show that the controller reaches it.
+            obstacles.append(.init("starting", "the server has not caught up with its cluster"))
         }
         if case .critical(let free) = broker.diskState {
             obstacles.append(

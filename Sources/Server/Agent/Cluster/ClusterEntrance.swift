@@ -30,6 +30,8 @@ struct ClusterEntrance: Sendable {
         case foundUnlessInvited
         /// Join a cluster, or found one together with the other seeds.
         case findCluster
+        /// The same, unless a cluster misses a server at this address: it may be the only seed.
+        case findClusterUnlessInvited
     }
 
     /// Decides how a new server gets its cluster; reads the disk, which blocks.
@@ -43,18 +45,32 @@ struct ClusterEntrance: Sendable {
                     + "seeds, and gossip.seeds names none",
                 hint: "Set gossip.seeds again, or start with an empty data directory.")
         }
-        if try store.hasTopics {
+        if !store.isUnused(bookTopic: settings.bookTopic) {
             if !seeds.isEmpty {
                 logger.warning(
                     """
-                    this server has topics, so it founds a cluster of its own instead of joining \
+                    this server has data, so it founds a cluster of its own instead of joining \
                     that of gossip.seeds; a server with an empty data directory joins
                     """)
             }
             return .found
         }
-        guard seeds.isEmpty || settings.expectedServers == 1 else { return .findCluster }
-        return address.isLoopback == true ? .found : .foundUnlessInvited
+        let isReachable = address.isLoopback != true
+        if seeds.isEmpty { return isReachable ? .foundUnlessInvited : .found }
+        return isReachable && settings.expectedServers == 1
+            ? .findClusterUnlessInvited : .findCluster
+    }
+
+    /// Discards what an unused server has written while it was alone.
+    func resetStore(_ logger: Logger) async throws(Fault) {
+        try await BlockingWork.run { [store, settings] () throws(Fault) in
+            // A store that has made a promise was emptied before.
+            guard store.isUnused(bookTopic: settings.bookTopic) else { return }
+            if try store.hasTopics {
+                logger.notice("this server has run alone and is unused, so it begins as a new one")
+            }
+            try store.reset()
+        }
     }
 
     /// The request for admission.

@@ -11,6 +11,8 @@ struct NewServer {
     let entrance: ClusterEntrance
     /// The gossip addresses of servers that may know the cluster.
     let seeds: [String]
+    /// Whether the first of the configured seeds founds a cluster unless there is one.
+    let seedsFound: Bool
     let network: PeerNetwork
     let gossip: NodeGossip
     /// The members that gossip shows.
@@ -38,11 +40,14 @@ struct NewServer {
         let contacts = contactSeeds()
         defer { contacts.cancel() }
         while true {
-            if settings.expectedServers > 1, founding.place == nil, let place = try await ownPlace {
+            if seedsFound, founding.place == nil, let place = try await seedList.place(of: gossip) {
                 founding.place = place
                 try await publish(founding)
             }
-            switch step(of: founding) {
+            // The only seed needs no promises, and so must ask who else answers to its name.
+            let isOnlySeed = founding.place == 0 && founding.seeds.count == 1
+            let known = isOnlySeed ? await gossip.meet(seeds) : members.directory.members
+            switch step(of: founding, among: known) {
             case .found: return nil
             case .promise(let first):
                 try await BlockingWork.run { () throws(Fault) in try store.promise(toJoin: first) }
@@ -69,19 +74,11 @@ struct NewServer {
         SeedList(seeds: settings.gossip.seeds, count: settings.expectedServers)
     }
 
-    /// This server's place among the seeds, as soon as the name of its seed can be looked up.
-    private var ownPlace: Int? {
-        get async throws(Fault) {
-            let own = [ListenAddress(gossip.status.address), gossip.bound].compactMap(\.self)
-            return try await BlockingWork.run { [seedList] in seedList.place(of: own) }
-        }
-    }
-
-    private func step(of founding: Founding) -> Founding.Step {
-        let others = members.directory.members.filter {
+    private func step(of founding: Founding, among known: [ClusterMember]) -> Founding.Step {
+        let others = known.filter {
             $0.cluster == settings.clusterName && $0.name != gossip.name
         }.map(Founding.Sighting.init)
-        guard settings.expectedServers > 1 || founding.promise != nil else {
+        guard seedsFound || founding.promise != nil else {
             let clusters = others.compactMap(\.membership?.cluster)
             return clusters.isEmpty
                 ? .wait(
@@ -144,9 +141,12 @@ struct NewServer {
     }
 
     private func ask(_ server: PublishedServer) async throws(Fault) -> ClusterState {
+        guard let address = ListenAddress(server.address) else {
+            throw Fault(.unreachable, "it has no address that other machines can reach")
+        }
         let request = entrance.request
         let answer = try await network.call(
-            .address(host: server.address.host, port: server.address.port),
+            .address(host: address.host, port: address.port),
             kind: Broker.Admission.kind, payload: request.payload, timeout: Self.timeout)
         guard let state = Broker.Admission.state(of: answer), state.clusterID != nil,
             state.servers.contains(where: { $0.store == request.store })
@@ -158,20 +158,12 @@ struct NewServer {
 }
 
 extension Founding.Sighting {
-    fileprivate init(_ member: ClusterMember) {
-        let place = (member.tag(ClusterMember.TagName.place) ?? "").split(separator: "/")
-        let cluster = place.last.flatMap { StoreID(text: String($0)) }
-        let store = StoreID(text: member.storeID ?? "")
+    init(_ member: ClusterMember) {
         self.init(
             isAlive: member.status == .alive,
             notice: member.tag(ClusterMember.TagName.seed).flatMap { SeedNotice(text: $0) },
-            membership: cluster.flatMap { cluster in
-                store.map { Membership(cluster: cluster, store: $0) }
+            membership: PublishedServer(member).map {
+                Membership(cluster: $0.cluster, store: $0.store)
             })
     }
-}
-
-extension ClusterMember.TagName {
-    /// The ``ClusterCore/SeedNotice`` of a new server.
-    static let seed = "seed"
 }

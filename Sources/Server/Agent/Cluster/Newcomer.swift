@@ -29,19 +29,24 @@ struct Newcomer {
         }
         guard way != .found, let gossip else { return nil }
         var seeds = entrance.settings.gossip.seeds.map(\.description)
-        if way == .foundUnlessInvited {
-            guard let invitation = try await invitation() else { return nil }
+        var seedsFound = entrance.settings.expectedServers > 0
+        if way != .findCluster, let invitation = try await invitation() {
             logger.warning(
                 """
                 a cluster has lost a server with this address, so this one asks to join it instead \
                 of founding another
                 """, metadata: ["member": "\(invitation.gossipAddress)"])
             seeds = [invitation.gossipAddress]
+            seedsFound = false
+        } else if way == .foundUnlessInvited {
+            return nil
         }
+        try await entrance.resetStore(logger)
         let notice = WaitingNotice(
             entrance.settings, on: entrance.grpc, tls: entrance.grpcTLS, logger: logger)
         let server = NewServer(
-            entrance: entrance, seeds: seeds, network: network, gossip: gossip, members: members,
+            entrance: entrance, seeds: seeds, seedsFound: seedsFound, network: network,
+            gossip: gossip, members: members,
             notice: notice)
         do throws(Fault) {
             let cluster = try await server.findCluster()

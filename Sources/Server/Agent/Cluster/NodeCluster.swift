@@ -40,6 +40,10 @@ final class NodeCluster: Sendable {
         _ entrance: ClusterEntrance, gossip: NodeGossip?, members: ServerRegistry, logger: Logger
     ) async throws(Fault) -> NodeCluster {
         let (store, settings) = (entrance.store, entrance.settings)
+        if let gossip {
+            try await LoneCluster(entrance: entrance, gossip: gossip, logger: logger)
+                .giveUpIfUnused()
+        }
         let gate = PeerGate(PeerIdentity(store, settings))
         var peers = PeerSettings()
         peers.host = entrance.address.host
@@ -55,7 +59,9 @@ final class NodeCluster: Sendable {
                     entrance: entrance, gate: gate, network: network, gossip: gossip,
                     members: members, logger: logger)
                 let cluster = try await newcomer.enter()
-                if let cluster { links.setPeers(cluster.peers(of: store.id)) }
+                if let cluster {
+                    links.setPeers(cluster.peers(of: store.id), lastServer: cluster.lastServer)
+                }
                 try await BlockingWork.run { () throws(Fault) in
                     if let cluster { try store.join(cluster) } else { try store.found() }
                 }
@@ -99,10 +105,20 @@ final class NodeCluster: Sendable {
     /// second. Otherwise an old copy could lead with a server that does not know its later starts,
     /// before it reaches one that does.
     ///
+    /// - Parameter address: Returns the address that the others reach a bound port at, if any.
     /// - Returns: The bound port.
-    func listen(for broker: Broker, members: ServerRegistry) async throws(Fault) -> Int {
+    /// - Throws: ``Faults/ErrorCode/dataDirectoryUnusable`` if the server knows of its own removal.
+    func listen(
+        for broker: Broker, members: ServerRegistry, address: (Int) -> String?
+    ) async throws(Fault) -> Int {
+        guard !broker.clusterState.hasRemoved(membership.server) else {
+            throw PeerGate.dismissal(because: PeerJudge.removal(of: membership.server).reason)
+        }
         gate.setBroker(broker)
         let port = try await network.start()
+        var identity = gate.identity
+        identity.address = address(port) ?? ""
+        gate.setIdentity(identity)
         links.open()
         add(
             Task {
@@ -227,6 +243,13 @@ extension PeerIdentity {
             store: store.id.rawValue, start: Start(membership?.start ?? .admission),
             lineage: membership?.lineage.starts.map { Start($0) } ?? [], name: settings.nodeID,
             release: Release.number)
+        clusterName = settings.clusterName
+    }
+}
+
+extension PeerIdentity.Start {
+    fileprivate init(_ start: StartID) {
+        self.init(incarnation: start.incarnation, mark: start.mark)
     }
 }
 

@@ -2,19 +2,35 @@
 
 internal import BrokerRuntime
 internal import ClusterCore
-internal import Peers
 
-/// The addresses of the other servers.
+/// Decides which servers to connect to, and at which addresses.
 ///
-/// The cluster's state names the servers. Gossip has the newer addresses of those that are alive, and
-/// names the servers to one that does not know the state yet.
+/// These are the members in this server's state of the cluster, and all servers that were admitted
+/// after that state: one of them may be the controller, the only source of a newer state.
+///
+/// A server's address is the first that is known of these:
+///
+/// 1. the address that it told on a connection that is still open;
+/// 2. that of a living member of gossip, unless the state has a later start;
+/// 3. that of its recorded start;
+/// 4. any other that gossip shows.
 struct PeerBook {
-    /// The servers that the cluster's state names.
-    var named: [PeerServer] = []
+    /// The connected servers that have told their addresses.
+    var introduced: [PeerServer] = []
+    /// The other members in the cluster's state.
+    private var named: [PeerServer] = []
+    /// The highest number that the cluster had given in this state.
+    private var lastServer: UInt32 = 0
     /// The servers that gossip shows as alive; of two with one store, the later one counts.
     private var living: [PublishedServer] = []
     /// The other servers that gossip shows.
     private var gone: [PublishedServer] = []
+
+    /// Sets the other members of the cluster, and the highest number that it has given.
+    mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
+        named = members
+        self.lastServer = lastServer
+    }
 
     /// Takes the members that gossip shows.
     mutating func setMembers(_ members: [ClusterMember]) {
@@ -22,28 +38,41 @@ struct PeerBook {
         gone = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
     }
 
-    /// The addresses of the other servers, as far as they are known.
-    func addresses(for own: PeerIdentity) -> [PeerAddress] {
-        let living = living.filter { $0.cluster.rawValue == own.cluster }
-        let gone = gone.filter { $0.cluster.rawValue == own.cluster }
-        guard !named.isEmpty else {
-            return (gone + living).filter { $0.store.rawValue != own.store }.map { server in
-                PeerAddress(server.number, server.store.rawValue, at: server.address)
-            }
+    /// The servers to connect to, ascending by number, as far as their addresses are known.
+    ///
+    /// - Parameters:
+    ///   - cluster: The id of this server's cluster.
+    ///   - own: This server's number.
+    func servers(of cluster: StoreID, besides own: UInt32) -> [PeerServer] {
+        let living = living.filter { $0.cluster == cluster && !$0.address.isEmpty }
+        let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + living
+        var wanted = named
+        let found = published.reversed().map {
+            PeerServer(number: $0.number, store: $0.store.rawValue, address: "")
         }
-        return named.compactMap { server in
-            func address(in servers: [PublishedServer]) -> ListenAddress? {
-                servers.last { $0.store.rawValue == server.store }?.address
+        for server in introduced + found
+        where server.number > lastServer && !wanted.contains(where: { $0.number == server.number })
+        {
+            wanted.append(server)
+        }
+        return wanted.filter { $0.number != own }.sorted { $0.number < $1.number }.compactMap {
+            server in
+            address(of: server, living: living, published: published).map {
+                PeerServer(number: server.number, store: server.store, address: $0)
             }
-            // A server that crashed may be back at another address, which gossip does not know yet.
-            let latest = address(in: living) ?? ListenAddress(server.address) ?? address(in: gone)
-            return latest.map { PeerAddress(server.number, server.store, at: $0) }
         }
     }
-}
 
-extension PeerAddress {
-    fileprivate init(_ server: UInt32, _ store: UInt128, at address: ListenAddress) {
-        self.init(server: server, store: store, host: address.host, port: address.port)
+    private func address(
+        of server: PeerServer, living: [PublishedServer], published: [PublishedServer]
+    ) -> String? {
+        if let told = introduced.first(where: { $0.store == server.store }) { return told.address }
+        let recorded = server.start?.incarnation ?? 0
+        let alive = living.last {
+            $0.store.rawValue == server.store && ($0.incarnation ?? .max) >= recorded
+        }
+        if let alive { return alive.address }
+        if !server.address.isEmpty { return server.address }
+        return published.last { $0.store.rawValue == server.store }?.address
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import Peers
 internal import Replication
@@ -23,13 +24,31 @@ final class PeerGate: PeerNetworkDelegate {
         var stop: (@Sendable (Fault) -> Void)?
         /// Takes invitations while the server decides whether to found a cluster.
         var invitations: AsyncStream<Broker.Invitation>.Continuation?
+        /// Called after a connection has opened or closed.
+        var onConnection: (@Sendable (_ hasRivals: Bool) -> Void)?
     }
 
     private let state: Mutex<State>
+    private let clock = BrokerClock.system
 
-    init(_ identity: PeerIdentity) { state = Mutex(State(identity: identity)) }
+    init(_ identity: PeerIdentity) {
+        state = Mutex(State(identity: identity))
+        setIdentity(identity)
+    }
 
-    func setIdentity(_ identity: PeerIdentity) { state.withLock { $0.identity = identity } }
+    func setIdentity(_ identity: PeerIdentity) {
+        state.withLock { state in
+            state.identity = identity
+            state.judge.own = identity.server
+            state.judge.clusterName = identity.clusterName
+        }
+    }
+
+    /// Sets what is called after a connection has opened or closed, and told whether two starts of
+    /// one server are connected.
+    func setOnConnection(_ body: @escaping @Sendable (_ hasRivals: Bool) -> Void) {
+        state.withLock { $0.onConnection = body }
+    }
 
     /// Sets the receiver of all messages; `nil` drops them.
     func setBroker(_ broker: Broker?) { state.withLock { $0.broker = broker } }
@@ -39,8 +58,27 @@ final class PeerGate: PeerNetworkDelegate {
         state.withLock { $0.invitations = invitations }
     }
 
-    /// Sets the other members of the cluster.
-    func setMembers(_ members: [PeerServer]) { state.withLock { $0.judge.setMembers(members) } }
+    /// Sets the other members of the cluster, and the highest number that it has given.
+    func setMembers(_ members: [PeerServer], lastServer: UInt32) {
+        state.withLock { state in
+            let known = state.judge.numbers
+            state.judge.setMembers(members, lastServer: lastServer)
+            // The broker tells changes to members only, so one that connected before it was known
+            // may have missed some. Under the lock, so that a loss of the connection comes later.
+            for member in members
+            where !known.contains(member.number) && state.connected.contains(member.number) {
+                state.broker?.connected(to: member.number)
+            }
+        }
+    }
+
+    /// The connected servers that have told their addresses.
+    var introduced: [PeerServer] { state.withLock { $0.judge.introduced } }
+
+    /// The copies of members that were refused lately.
+    var refusedCopies: [ServerReport.Refusal] {
+        state.withLock { $0.judge.refusedCopies(at: clock.monotonic()) }
+    }
 
     /// Sets the servers that were given up.
     func setLost(_ lost: Set<UInt32>) { state.withLock { $0.judge.lost = lost } }
@@ -61,12 +99,27 @@ final class PeerGate: PeerNetworkDelegate {
     var identity: PeerIdentity { state.withLock { $0.identity } }
 
     func judge(_ other: PeerIdentity) -> String? {
-        state.withLock { $0.judge.judge(other) }?.reason
+        state.withLock { $0.judge.judge(.init(other), at: clock.monotonic()) }?.reason
+    }
+
+    func opened(to other: PeerIdentity) {
+        let (hasRivals, onConnection) = state.withLock { state in
+            (state.judge.opened(to: .init(other)), state.onConnection)
+        }
+        onConnection?(hasRivals)
+    }
+
+    func closed(to other: PeerIdentity) {
+        let onConnection = state.withLock { state in
+            state.judge.closed(to: .init(other))
+            return state.onConnection
+        }
+        onConnection?(false)
     }
 
     func dismisses(_ other: PeerIdentity) -> Bool {
         let (refusal, isOldCopy) = state.withLock { state in
-            (state.judge.dismissal(of: other), state.judge.isOldCopy(other))
+            (state.judge.dismissal(of: .init(other)), state.judge.isOldCopy(.init(other)))
         }
         if isOldCopy { broker?.noteOldCopy(of: other.server) }
         return refusal != nil
@@ -74,10 +127,13 @@ final class PeerGate: PeerNetworkDelegate {
 
     /// The fault with which a server has to stop; `nil` if it may go on.
     private func dismissal(of other: PeerIdentity) -> Fault? {
-        state.withLock { $0.judge.dismissal(of: other) }.map { Self.dismissal(because: $0.reason) }
+        state.withLock { $0.judge.dismissal(of: .init(other)) }.map {
+            Self.dismissal(because: $0.reason)
+        }
     }
 
-    private static func dismissal(because reason: String) -> Fault {
+    /// The fault with which this server stops.
+    static func dismissal(because reason: String) -> Fault {
         Fault(
             .dataDirectoryUnusable, reason,
             hint: "Start this server with an empty data directory: it joins the cluster anew. Keep "
@@ -103,7 +159,7 @@ final class PeerGate: PeerNetworkDelegate {
         broker?.receive(kind: kind, payload: payload, from: server)
     }
 
-    func answer(_ call: PeerCall) async -> Result<[UInt8], Fault> {
+    func answer(_ call: IncomingCall) async -> Result<[UInt8], Fault> {
         guard call.from.server != 0 || call.kind == Broker.Admission.kind else {
             return .failure(Fault(.invalidArgument, "a new server can only ask to be admitted"))
         }
@@ -133,5 +189,17 @@ final class PeerGate: PeerNetworkDelegate {
     func lost(_ server: UInt32) {
         state.withLock { _ = $0.connected.remove(server) }
         broker?.disconnected(from: server)
+    }
+}
+
+extension PeerJudge.Peer {
+    fileprivate init(_ identity: PeerIdentity) {
+        func id(_ start: PeerIdentity.Start) -> StartID {
+            StartID(incarnation: start.incarnation, mark: start.mark)
+        }
+        self.init(
+            server: identity.server, store: identity.store, start: id(identity.start),
+            lineage: identity.lineage.map(id), name: identity.name,
+            clusterName: identity.clusterName, address: identity.address)
     }
 }

@@ -2,14 +2,35 @@
 
 internal import BrokerRuntime
 internal import ClusterCore
-internal import Peers
 
 /// Decides which servers may connect, by what this server knows of the cluster's members.
 ///
-/// A server that runs on an old copy of its data directory lacks votes and acknowledged records. The
-/// cluster's state names the latest start of each server. The copy lacks this start, unless it was
-/// made later.
+/// Copies of a member's data directory have its number and store. They differ from it in these ways:
+///
+/// - An old copy lacks the latest start that the cluster has recorded, and so votes and acknowledged
+///   records. It is told to stop.
+/// - A copy with another `cluster.name` is a cluster of its own. It is refused, and runs on.
+/// - Any other copy looks like a restart. It is refused while the member is connected, and told to
+///   stop if that lasts.
+///
+/// Times are milliseconds of a clock that never jumps.
 struct PeerJudge {
+    /// Another server, as it introduces itself on one connection.
+    struct Peer: Equatable {
+        /// Its number; 0 before its admission.
+        var server: UInt32
+        var store: UInt128
+        var start: StartID
+        /// Its earlier starts that may be recorded; empty from an earlier release.
+        var lineage: [StartID] = []
+        /// `node.id`.
+        var name = ""
+        /// `cluster.name`; empty from an earlier release, and unless it opened the connection.
+        var clusterName = ""
+        /// Its address for other servers; empty in the same cases.
+        var address = ""
+    }
+
     /// Why a server may not connect.
     struct Refusal: Equatable {
         var reason: String
@@ -17,81 +38,206 @@ struct PeerJudge {
         var isFinal = false
     }
 
-    /// The other members by number; empty while they are not known.
-    private var members: [UInt32: PeerServer] = [:]
-    /// The latest starts of members that have connected.
-    private var seen: [UInt32: PeerIdentity] = [:]
+    /// A start on a copy of a member's data directory, which was refused.
+    private struct Copy {
+        var peer: Peer
+        var refusal: Refusal
+        var firstAttempt: Int64
+        var lastAttempt: Int64
+    }
+
+    /// The time after which a member that is still connected has outlived a later start on its
+    /// store: twice that in which the connections of a dead server close.
+    static let overlapMax: Int64 = 10_000
+    /// The time for which a refused copy is reported.
+    static let reportAge: Int64 = 600_000
+    /// The limit of copies that are remembered.
+    private static let copiesMax = 16
+
+    /// This server's number; 0 before its admission.
+    var own: UInt32 = 0
+    /// This server's `cluster.name`.
+    var clusterName = ""
     /// The servers that were given up as lost for good.
     var lost: Set<UInt32> = []
+    /// The other members by number; empty while they are not known.
+    private var members: [UInt32: PeerServer] = [:]
+    /// The highest number that the cluster had given in the state that names the members.
+    private var lastServer: UInt32 = 0
+    /// The other end of each open connection, oldest first.
+    private var connections: [Peer] = []
+    /// The starts of members that have connected last.
+    private var seen: [UInt32: Peer] = [:]
+    /// Ascending by their last attempts.
+    private var copies: [Copy] = []
 
     /// The numbers of the other members.
     var numbers: Set<UInt32> { Set(members.keys) }
 
-    /// Sets the other members of the cluster.
-    mutating func setMembers(_ members: [PeerServer]) {
+    /// Sets the other members of the cluster, and the highest number that it has given.
+    mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
+        self.lastServer = lastServer
         // An old copy may have connected while its later starts were not known here.
         seen = seen.filter { self.members[$0.key] != nil && !isOldCopy($0.value) }
     }
 
+    // MARK: Connections
+
+    /// Notes a connection on which both servers have accepted each other.
+    ///
+    /// - Returns: Whether two starts of one server are connected now, so that all connections must be
+    ///   judged again.
+    @discardableResult
+    mutating func opened(to other: Peer) -> Bool {
+        guard other.server != 0 else { return false }
+        connections.append(other)
+        if members[other.server] != nil, holder(of: other)?.start == other.start {
+            seen[other.server] = other
+            // It was a restart, which came before the old connections had closed.
+            copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
+        }
+        return connections.contains { $0.server == other.server && $0.start != other.start }
+    }
+
+    /// Notes the end of a connection that had opened.
+    mutating func closed(to other: Peer) {
+        if let place = connections.firstIndex(of: other) { connections.remove(at: place) }
+    }
+
+    /// The connected servers that have told their addresses, ascending by number.
+    var introduced: [PeerServer] {
+        var servers: [PeerServer] = []
+        for peer in connections
+        where !peer.address.isEmpty && holder(of: peer)?.start == peer.start
+            && !servers.contains(where: { $0.number == peer.server })
+        {
+            servers.append(
+                PeerServer(number: peer.server, store: peer.store, address: peer.address))
+        }
+        return servers.sorted { $0.number < $1.number }
+    }
+
+    /// The connected start that holds a server's place: the recorded one, or else the first.
+    private func holder(of other: Peer) -> Peer? {
+        let starts = connections.filter {
+            $0.server == other.server && $0.store == other.store && dismissal(of: $0) == nil
+        }
+        return starts.first(where: isRecorded) ?? starts.first
+    }
+
+    private func isRecorded(_ other: Peer) -> Bool { members[other.server]?.start == other.start }
+
+    // MARK: Verdicts
+
     /// Returns why to refuse a server; `nil` accepts it.
-    mutating func judge(_ other: PeerIdentity) -> Refusal? {
+    mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
         let number = other.server
+        if hasAnotherName(other) {
+            let refusal = Refusal(
+                reason:
+                    "\(other.name) has the cluster.name \(other.clusterName), not \(clusterName)")
+            return members[number]?.store == other.store ? note(other, refusal, at: now) : refusal
+        }
         if let refusal = dismissal(of: other) { return refusal }
         // A server without a number may only ask for admission.
-        guard number != 0, let latest = members.keys.max() else { return nil }
-        guard let member = members[number] else {
-            // A higher number is that of a new member, of which this server has not heard yet.
-            return number > latest
-                ? nil : Refusal(reason: "server \(number) is not a member of the cluster")
-        }
-        guard member.store == other.store else {
+        guard number != 0 else { return nil }
+        guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
             return Refusal(reason: "server \(number) has another store")
         }
-        // Of two copies that run at the same time, the later one counts.
+        // The process of the recorded start still runs, so any later start is one of a copy.
+        if isRecorded(other) { return nil }
+        if let holder = holder(of: other) {
+            return holder.start == other.start ? nil : refuse(other, beside: holder, at: now)
+        }
+        // A directory that has started here before would have a higher incarnation.
         if let known = seen[number]?.start, other.start != known,
             other.start.incarnation <= known.incarnation
         {
             return Refusal(reason: "server \(number) runs on a copy of its data directory as well")
         }
-        seen[number] = other
         return nil
     }
 
     /// Returns why a server can never connect with its data directory; `nil` if it may.
-    func dismissal(of other: PeerIdentity) -> Refusal? {
-        if lost.contains(other.server) {
+    func dismissal(of other: Peer) -> Refusal? {
+        let number = other.server
+        // This server may be the copy, whose state says nothing about the original.
+        guard number != 0, !hasAnotherName(other) else { return nil }
+        if lost.contains(number) {
             return Refusal(
-                reason: "server \(other.server) was given up as lost, and the cluster goes on "
-                    + "without it",
+                reason: "server \(number) was given up as lost, and the cluster goes on without it",
                 isFinal: true)
         }
-        guard isOldCopy(other) else { return nil }
-        return Refusal(
-            reason: "server \(other.server) runs on an old copy of its data directory, which lacks "
-                + "what the server did after a later start",
-            isFinal: true)
+        // A higher number is that of a new member, of which this server has not heard yet.
+        if number <= lastServer, number != own, members[number] == nil {
+            return Self.removal(of: number)
+        }
+        if isOldCopy(other) {
+            return Refusal(
+                reason: "server \(number) runs on an old copy of its data directory, which lacks "
+                    + "what the server did after a later start",
+                isFinal: true)
+        }
+        guard let refusal = copy(other)?.refusal, refusal.isFinal, !isRecorded(other) else {
+            return nil
+        }
+        return refusal
+    }
+
+    /// The refusal of a server that was removed.
+    static func removal(of server: UInt32) -> Refusal {
+        Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
 
     /// Whether a server lacks the latest start that this server's state of the cluster has of it.
-    func isOldCopy(_ other: PeerIdentity) -> Bool {
-        guard let member = members[other.server], member.store == other.store,
-            let recorded = member.start, StartID(other.start) != recorded
+    func isOldCopy(_ other: Peer) -> Bool {
+        guard !hasAnotherName(other), let member = members[other.server],
+            member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
-        guard let lineage = StartLineage(other.lineage.map { StartID($0) }) else {
+        guard let lineage = StartLineage(other.lineage) else {
             // An earlier release sends no lineage. Its later starts have higher incarnations.
             return other.start.incarnation <= recorded.incarnation
         }
         return !lineage.includes(recorded)
     }
-}
 
-extension StartID {
-    init(_ start: PeerIdentity.Start) {
-        self.init(incarnation: start.incarnation, mark: start.mark)
+    private func hasAnotherName(_ other: Peer) -> Bool {
+        !other.clusterName.isEmpty && other.clusterName != clusterName
     }
-}
 
-extension PeerIdentity.Start {
-    init(_ start: StartID) { self.init(incarnation: start.incarnation, mark: start.mark) }
+    // MARK: Copies
+
+    /// The copies of members that were refused lately, in the order of their last attempts.
+    func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
+        copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
+            let place = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
+            return ServerReport.Refusal(
+                name: "a copy of server \(copy.peer.server)\(place)", reason: copy.refusal.reason)
+        }
+    }
+
+    private func copy(_ other: Peer) -> Copy? {
+        copies.first { $0.peer.server == other.server && $0.peer.start == other.start }
+    }
+
+    private mutating func refuse(_ other: Peer, beside holder: Peer, at now: Int64) -> Refusal {
+        let overlap = now - (copy(other)?.firstAttempt ?? now)
+        let refusal = Refusal(
+            reason: "server \(other.server) is running and connected, and a second process has a "
+                + "copy of its data directory",
+            isFinal: overlap >= Self.overlapMax && isRecorded(holder))
+        return note(other, refusal, at: now)
+    }
+
+    private mutating func note(_ other: Peer, _ refusal: Refusal, at now: Int64) -> Refusal {
+        let known = copy(other)
+        copies.removeAll { $0.peer.server == other.server && $0.peer.start == other.start }
+        if copies.count == Self.copiesMax { copies.removeFirst() }
+        copies.append(
+            Copy(
+                peer: other.address.isEmpty ? known?.peer ?? other : other, refusal: refusal,
+                firstAttempt: known?.firstAttempt ?? now, lastAttempt: now))
+        return refusal
+    }
 }

@@ -25,6 +25,10 @@ final class PeerLinks: ClusterLink {
     init(_ network: PeerNetwork, gate: PeerGate) {
         self.network = network
         self.gate = gate
+        gate.setOnConnection { [weak self] hasRivals in
+            self?.change { _ in }
+            if hasRivals { self?.network.judgeAgain() }
+        }
     }
 
     /// Connects to the servers that are known, and from now on to those that become known.
@@ -33,13 +37,19 @@ final class PeerLinks: ClusterLink {
     func open() { change { $0.isOpen = true } }
 
     func setPeers(_ peers: [PeerServer]) {
-        gate.setMembers(peers)
-        change { $0.book.named = peers }
+        setPeers(peers, lastServer: peers.map(\.number).max() ?? 0)
+    }
+
+    func setPeers(_ peers: [PeerServer], lastServer: UInt32) {
+        gate.setMembers(peers, lastServer: lastServer)
+        change { $0.book.setNamed(peers, lastServer: lastServer) }
         // The state may name a start that a connected server lacks.
         network.judgeAgain()
     }
 
     func refuse(_ lost: Set<UInt32>) { gate.setLost(lost) }
+
+    var refusedCopies: [ServerReport.Refusal] { gate.refusedCopies }
 
     /// Takes the members that gossip shows.
     func setMembers(_ members: [ClusterMember]) {
@@ -55,8 +65,18 @@ final class PeerLinks: ClusterLink {
     private func change(_ body: (inout State) -> Void) {
         state.withLock { state in
             body(&state)
-            let addresses = state.book.addresses(for: gate.identity)
-            guard state.isOpen, addresses != state.present else { return }
+            let own = gate.identity
+            guard state.isOpen, let cluster = own.cluster else { return }
+            state.book.introduced = gate.introduced
+            let addresses = state.book.servers(of: StoreID(rawValue: cluster), besides: own.server)
+                .compactMap { server in
+                    ListenAddress(server.address).map {
+                        PeerAddress(
+                            server: server.number, store: server.store, host: $0.host, port: $0.port
+                        )
+                    }
+                }
+            guard addresses != state.present else { return }
             state.present = addresses
             // Under the lock, so that the network gets changes in their order. It calls only the
             // gate, which has a lock of its own.

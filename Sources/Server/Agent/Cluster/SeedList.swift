@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Bytes
+internal import Faults
 internal import Membership
 internal import NIOCore
 internal import SerfWire
@@ -15,6 +17,12 @@ struct SeedList: Sendable {
     var hash: String {
         let text = ([String(count)] + seeds.map(\.description)).joined(separator: ",")
         return Hexadecimal.text(FNV1a.hash(text.utf8), digits: 16)
+    }
+
+    /// The place of a server whose gossip has started, as soon as its seed can be looked up.
+    func place(of gossip: NodeGossip) async throws(Fault) -> Int? {
+        let own = [ListenAddress(gossip.status.address), gossip.bound].compactMap(\.self)
+        return try await BlockingWork.run { place(of: own) }
     }
 
     /// Looks the names up, which blocks, and returns the place of this server.

@@ -64,8 +64,10 @@ struct GossipPlan: Sendable {
         }
         serf.serf.commonTags = [ClusterMember.TagName.cluster: settings.clusterName]
         // A server that comes back at another address finds its name taken by its former life, until
-        // that is forgotten. The cluster itself gives no name to two running servers.
+        // that is suspected. The cluster itself gives no name to two running servers.
         serf.serf.resolvesConflicts = settings.listen.peersAddress == nil
+        serf.serf.successionTags = SuccessionTags(
+            identity: ClusterMember.TagName.storeID, generation: ClusterMember.TagName.start)
         self.settings = serf
         cluster = settings.clusterName
         isEncrypted = gossip.hasKeys

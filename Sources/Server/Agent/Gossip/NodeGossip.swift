@@ -226,6 +226,18 @@ final class NodeGossip: Sendable {
         }
     }
 
+    /// Contacts seeds once, and returns the members that are known then.
+    ///
+    /// The registry has them a moment later.
+    func meet(_ seeds: [String]) async -> [ClusterMember] {
+        // Seeds that do not answer add no members, and gossip goes on asking them.
+        _ = try? await join(seeds, replayEvents: false)
+        // Gossip that has ended knows no members.
+        let members = (try? await serf().members) ?? []
+        let (now, wall) = (SerfNode.now, clock.wall().rawValue)
+        return members.map { ClusterMember($0, now: now, wall: wall) }
+    }
+
     /// Removes the other members from the registry, since nothing watches them any more.
     ///
     /// This server stays, marked as left or failed.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import ClusterCore
 
 /// The source of the tags that a server publishes to the other members.
@@ -20,8 +21,10 @@ struct ServerTags: Sendable {
     var peers: ListenAddress?
     /// The address to publish for other servers instead; empty for none.
     var peersAdvertise = ""
-    /// The server's number and cluster, if it replicates.
-    var place: String?
+    /// The server's number, cluster and start, if it replicates.
+    var membership: StoreMembership?
+    /// `cluster.expect`.
+    var expectedServers = 0
 
     /// Returns the tags.
     ///
@@ -42,7 +45,13 @@ struct ServerTags: Sendable {
         tags[ClusterMember.TagName.peers] = peers.flatMap {
             Self.announced($0, peersAdvertise, host: host)
         }
-        tags[ClusterMember.TagName.place] = place
+        guard let membership else { return tags }
+        tags[ClusterMember.TagName.place] = PublishedServer.place(
+            membership.server, in: membership.cluster)
+        tags[ClusterMember.TagName.start] = String(membership.start.incarnation)
+        if membership.server == ClusterState.founder, expectedServers > 1 {
+            tags[ClusterMember.TagName.expect] = String(expectedServers)
+        }
         return tags
     }
 

@@ -22,8 +22,6 @@ extension ServerTags {
             grpcAdvertise: settings.listen.grpcAdvertise, kafka: addresses.kafka,
             kafkaAdvertise: settings.listen.kafkaAdvertise, peers: addresses.peers,
             peersAdvertise: settings.listen.peersAdvertise,
-            place: parts.cluster.map {
-                PublishedServer.place($0.membership.server, in: $0.membership.cluster)
-            })
+            membership: parts.cluster?.membership, expectedServers: settings.expectedServers)
     }
 }

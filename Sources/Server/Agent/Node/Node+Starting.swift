@@ -99,9 +99,14 @@ extension Node {
             var kafka: KafkaListener?
             do throws(Fault) {
                 // Before Kafka's clients come, who ask for leaders: the other servers know them.
-                if let cluster = parts.cluster {
+                if let cluster = parts.cluster, let peers = addresses.peers {
                     addresses.peers?.port = try await cluster.listen(
-                        for: parts.broker, members: parts.servers)
+                        for: parts.broker, members: parts.servers
+                    ) { port in
+                        ServerTags.announced(
+                            ListenAddress(host: peers.host, port: port),
+                            settings.listen.peersAdvertise, host: parts.host)
+                    }
                     cluster.followKeys(settings.gossip)
                     if let gossip = parts.gossip {
                         cluster.inviteLostServers(to: settings.clusterName, gossip)

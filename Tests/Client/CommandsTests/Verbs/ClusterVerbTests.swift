@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CordwoodTesting
+import Faults
 import Testing
 
 @testable import Commands
@@ -72,6 +73,14 @@ struct ClusterVerbTests {
 
     @Test("a server is taken out of use, back into it, and out of the cluster")
     func operations() async throws {
+        do {
+            try await operate()
+        } catch let fault as Fault where fault.message == "server 2 was removed from the cluster" {
+            // It stops a few seconds after its removal, unless the test has ended before.
+        }
+    }
+
+    private func operate() async throws {
         try await withCluster(of: 3) { server in
             _ = try await server.client.createTopic("orders")
             #expect(await run(server, "status", "--wait").status == .success)

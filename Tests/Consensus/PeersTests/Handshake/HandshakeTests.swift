@@ -99,12 +99,21 @@ struct HandshakeTests {
             nonce: 1)
         #expect(whole.encoded.count <= Frame.handshakeSizeMax)
         #expect(try Hello(decoding: EntryBytes(copying: whole.encoded)) == whole)
-        // A later release appends more.
-        #expect(try Hello(decoding: EntryBytes(copying: whole.encoded + [1, 2])) == whole)
+        for start in [whole, Self.hello(1)] {
+            var named = start
+            named.identity.clusterName = String(repeating: "c", count: 64)
+            named.identity.address = String(repeating: "h", count: 253) + ":8402"
+            #expect(named.encoded.starts(with: start.encoded))
+            #expect(named.encoded.count <= Frame.handshakeSizeMax)
+            // A later release appends more.
+            #expect(try Hello(decoding: EntryBytes(copying: named.encoded + [1, 2])) == named)
+        }
         let early = Self.hello(1)
         #expect(whole.encoded.starts(with: early.encoded))
         #expect(try Hello(decoding: EntryBytes(copying: early.encoded)) == early)
-        for flaw in [[1], [1, 2, 3], [65] + Array(repeating: 0, count: 65 * 16)] as [[UInt8]] {
+        for flaw in [[1], [1, 2, 3], [0, 0, 1, 99], [65] + Array(repeating: 0, count: 65 * 16)]
+            as [[UInt8]]
+        {
             #expect(throws: FrameFlaw.malformed("a hello")) {
                 try Hello(decoding: EntryBytes(copying: early.encoded + flaw))
             }

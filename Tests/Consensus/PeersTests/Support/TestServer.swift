@@ -132,7 +132,7 @@ final class TestServer: PeerNetworkDelegate {
     }
 
     /// Echoes calls of kind 1, fails those of kind 2, and never answers others.
-    func answer(_ call: PeerCall) async -> Result<[UInt8], Fault> {
+    func answer(_ call: IncomingCall) async -> Result<[UInt8], Fault> {
         switch call.kind {
         case 1: return .success(Array(call.from.name.utf8) + call.payload)
         case 2: return .failure(Fault(.notLeader, "ask another", hint: "server 9"))

@@ -3,7 +3,6 @@
 import BrokerRuntime
 import Bytes
 import ClusterCore
-import Peers
 import Testing
 
 @testable import Agent
@@ -19,10 +18,8 @@ struct OldCopiesTests {
         var present = StartID.admission
         var lineage = StartLineage()
 
-        var identity: PeerIdentity {
-            PeerIdentity(
-                cluster: 1, server: 3, store: 30, start: .init(present),
-                lineage: lineage.starts.map { .init($0) }, name: "s3", release: "1")
+        var identity: PeerJudge.Peer {
+            PeerJudge.Peer(server: 3, store: 30, start: present, lineage: lineage.starts)
         }
     }
 
@@ -35,9 +32,10 @@ struct OldCopiesTests {
 
         mutating func learn(_ recorded: [StartID], upTo count: Int) {
             known = count
-            judge.setMembers([
-                PeerServer(number: 3, store: 30, address: "", start: recorded[count])
-            ])
+            judge.setMembers(
+                [
+                    PeerServer(number: 3, store: 30, address: "", start: recorded[count])
+                ], lastServer: 3)
         }
     }
 
@@ -136,7 +134,10 @@ struct OldCopiesTests {
                     check(
                         refusal == nil || !isLatest || !others.isEmpty,
                         "the latest directory may not connect")
-                    if refusal == nil { judges[place].accepted.insert(directory.copy) }
+                    guard refusal == nil else { continue }
+                    judges[place].accepted.insert(directory.copy)
+                    judges[place].judge.opened(to: other)
+                    judges[place].judge.closed(to: other)
                 }
             }
         }

@@ -2,49 +2,78 @@
 
 import BrokerRuntime
 import ClusterCore
-import Peers
 import Testing
 
 @testable import Agent
 
-@Suite("The addresses of the other servers")
+@Suite("The servers to connect to")
 struct PeerBookTests {
     private static let cluster = StoreID(rawValue: 7)
-    private let own = PeerIdentity(
-        cluster: PeerBookTests.cluster.rawValue, server: 1, store: 1,
-        start: .init(incarnation: 1, mark: 1), name: "one", release: "1")
 
-    private func member(at host: String, _ status: ClusterMember.Status) -> ClusterMember {
-        let tags = [
-            "id": StoreID(rawValue: 2).text, "peers": "\(host):8402",
-            "place": PublishedServer.place(2, in: Self.cluster),
+    private func member(
+        _ number: UInt32 = 2, at host: String, _ status: ClusterMember.Status = .alive,
+        start: Int? = nil, of cluster: StoreID = PeerBookTests.cluster
+    ) -> ClusterMember {
+        var tags = [
+            "id": StoreID(rawValue: UInt128(number)).text, "peers": host,
+            "place": PublishedServer.place(number, in: cluster),
         ]
+        tags["start"] = start.map { String($0) }
         return ClusterMember(
             name: host, address: "", status: status, since: 0,
             tags: tags.map { ClusterMember.Tag($0.key, $0.value) })
     }
 
-    /// The address of server 2, by what gossip shows and the cluster's state says.
-    private func host(_ members: [ClusterMember], stated: String?) -> String? {
+    /// The address of server 2, whose recorded start is its fifth.
+    private func address(_ members: [ClusterMember], stated: String?, told: String? = nil)
+        -> String?
+    {
         var book = PeerBook()
         book.setMembers(members)
-        if let stated { book.named = [PeerServer(number: 2, store: 2, address: stated)] }
-        return book.addresses(for: own).last?.host
+        if let stated {
+            let start = StartID(incarnation: 5, mark: 5)
+            book.setNamed(
+                [PeerServer(number: 2, store: 2, address: stated, start: start)], lastServer: 2)
+        }
+        if let told { book.introduced = [PeerServer(number: 2, store: 2, address: told)] }
+        return book.servers(of: Self.cluster, besides: 1).last?.address
     }
 
-    @Test("are those of living members, then those that the servers stated at their start")
+    @Test("are reached where they say, then where gossip sees them, then where they started")
     func order() {
-        let (alive, failed) = (member(at: "10.0.0.1", .alive), member(at: "10.0.0.2", .failed))
-        #expect(host([alive, failed], stated: "10.0.0.3:8402") == "10.0.0.1")
-        #expect(host([failed], stated: "10.0.0.3:8402") == "10.0.0.3")
-        #expect(host([], stated: "10.0.0.3:8402") == "10.0.0.3")
-        #expect(host([failed], stated: "") == "10.0.0.2", "gossip alone knows a port that was free")
-        #expect(host([], stated: "") == nil)
+        let (alive, failed) = (member(at: "alive"), member(at: "failed", .failed))
+        #expect(address([alive, failed], stated: "stated", told: "told") == "told")
+        #expect(address([alive, failed], stated: "stated") == "alive")
+        #expect(address([failed], stated: "stated") == "stated")
+        #expect(address([], stated: "stated") == "stated")
+        #expect(
+            address([failed], stated: "") == "failed", "gossip alone knows a port that was free")
+        #expect(address([], stated: "") == nil)
+    }
+
+    @Test("are not looked for where gossip still sees an earlier start")
+    func staleGossip() {
+        #expect(address([member(at: "alive", start: 4)], stated: "stated") == "stated")
+        #expect(address([member(at: "alive", start: 5)], stated: "stated") == "alive")
+        #expect(address([member(at: "alive", start: 6)], stated: "stated") == "alive")
     }
 
     @Test("are all that gossip shows, as long as the cluster's state is not known")
     func withoutState() {
-        #expect(host([member(at: "10.0.0.2", .failed)], stated: nil) == "10.0.0.2")
-        #expect(host([], stated: nil) == nil)
+        #expect(address([member(at: "failed", .failed)], stated: nil) == "failed")
+        #expect(address([], stated: nil) == nil)
+    }
+
+    @Test("include servers that are newer than the state, but no removed or foreign ones")
+    func newerServers() {
+        var book = PeerBook()
+        book.setNamed([PeerServer(number: 2, store: 2, address: "two")], lastServer: 3)
+        book.setMembers([
+            member(5, at: "five"), member(1, at: "own"), member(3, at: "removed"),
+            member(6, at: "foreign", of: StoreID(rawValue: 8)),
+        ])
+        book.introduced = [PeerServer(number: 4, store: 4, address: "four")]
+        #expect(
+            book.servers(of: Self.cluster, besides: 1).map(\.address) == ["two", "four", "five"])
     }
 }

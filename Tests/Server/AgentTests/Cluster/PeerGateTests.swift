@@ -18,7 +18,7 @@ struct PeerGateTests {
         }
         let gate = PeerGate(identity(1))
         func code(of kind: UInt16, from server: UInt32) async -> ErrorCode? {
-            let call = PeerCall(from: identity(server), kind: kind, payload: [])
+            let call = IncomingCall(from: identity(server), kind: kind, payload: [])
             guard case .failure(let fault) = await gate.answer(call) else { return nil }
             return fault.code
         }

@@ -2,7 +2,6 @@
 
 import BrokerRuntime
 import ClusterCore
-import Peers
 import Testing
 
 @testable import Agent
@@ -12,20 +11,20 @@ struct PeerJudgeTests {
     private func server(
         _ number: UInt32, store: UInt128, incarnation: UInt64 = 1, mark: UInt64 = 1,
         lineage: [UInt64] = []
-    ) -> PeerIdentity {
-        PeerIdentity(
-            cluster: 1, server: number, store: store,
-            start: .init(incarnation: incarnation, mark: mark),
+    ) -> PeerJudge.Peer {
+        PeerJudge.Peer(
+            server: number, store: store, start: .init(incarnation: incarnation, mark: mark),
             lineage: lineage.map { .init(incarnation: $0, mark: $0) }, name: "s\(number)",
-            release: "1")
+            address: "host-\(mark)")
     }
 
     private var judge: PeerJudge {
         var judge = PeerJudge()
-        judge.setMembers([
-            PeerServer(number: 1, store: 10, address: ""),
-            PeerServer(number: 3, store: 30, address: ""),
-        ])
+        judge.setMembers(
+            [
+                PeerServer(number: 1, store: 10, address: ""),
+                PeerServer(number: 3, store: 30, address: ""),
+            ], lastServer: 3)
         return judge
     }
 
@@ -39,11 +38,20 @@ struct PeerJudgeTests {
         #expect(ignorant.judge(server(2, store: 20)) == nil)
     }
 
-    @Test("removed servers and other stores are refused")
+    @Test("removed servers are told to stop, also those with the highest numbers")
+    func removed() {
+        var judge = judge
+        #expect(judge.judge(server(2, store: 20)) == PeerJudge.removal(of: 2))
+        judge.own = 1
+        judge.setMembers([], lastServer: 4)
+        #expect(judge.judge(server(4, store: 40)) == PeerJudge.removal(of: 4))
+        #expect(judge.judge(server(5, store: 50)) == nil)
+        #expect(judge.judge(server(1, store: 11))?.isFinal == false)
+    }
+
+    @Test("other stores are refused")
     func strangers() {
         var judge = judge
-        let removed = judge.judge(server(2, store: 20))
-        #expect(removed?.reason.contains("not a member") == true && removed?.isFinal == false)
         #expect(judge.judge(server(1, store: 11))?.reason.contains("another store") == true)
     }
 
@@ -60,7 +68,8 @@ struct PeerJudgeTests {
     private var knowing: PeerJudge {
         var judge = PeerJudge()
         let start = StartID(incarnation: 5, mark: 5)
-        judge.setMembers([PeerServer(number: 1, store: 10, address: "", start: start)])
+        judge.setMembers(
+            [PeerServer(number: 1, store: 10, address: "", start: start)], lastServer: 1)
         return judge
     }
 
@@ -93,23 +102,87 @@ struct PeerJudgeTests {
     @Test("a copy that connected too early does not keep the server itself out")
     func forgetsCopies() {
         var judge = judge
-        #expect(judge.judge(server(1, store: 10, incarnation: 9, mark: 99, lineage: [4])) == nil)
+        judge.opened(to: server(1, store: 10, incarnation: 9, mark: 99, lineage: [4]))
         let original = server(1, store: 10, incarnation: 6, mark: 6, lineage: [5])
         #expect(judge.judge(original)?.isFinal == false)
         let start = StartID(incarnation: 5, mark: 5)
-        judge.setMembers([PeerServer(number: 1, store: 10, address: "", start: start)])
+        judge.setMembers(
+            [PeerServer(number: 1, store: 10, address: "", start: start)], lastServer: 1)
         #expect(judge.judge(original) == nil)
     }
 
-    @Test("of two copies that run at the same time, the later start counts")
-    func copies() {
-        var judge = judge
-        #expect(judge.judge(server(1, store: 10, incarnation: 5, mark: 7)) == nil)
-        #expect(judge.judge(server(1, store: 10, incarnation: 5, mark: 7)) == nil)
-        #expect(judge.judge(server(1, store: 10, incarnation: 4, mark: 7)) != nil)
-        #expect(judge.judge(server(1, store: 10, incarnation: 5, mark: 8)) != nil)
-        #expect(judge.judge(server(1, store: 10, incarnation: 6, mark: 8)) == nil)
+    private var recorded: PeerJudge.Peer {
+        server(1, store: 10, incarnation: 5, mark: 5, lineage: [5])
     }
+    private var later: PeerJudge.Peer {
+        server(1, store: 10, incarnation: 6, mark: 6, lineage: [5])
+    }
+
+    @Test("a later start waits until all connections of the earlier one have closed")
+    func restart() {
+        var judge = knowing
+        for _ in 1...2 { judge.opened(to: recorded) }
+        judge.closed(to: recorded)
+        #expect(judge.judge(later)?.isFinal == false)
+        #expect(judge.introduced.map(\.address) == ["host-5"])
+        judge.closed(to: recorded)
+        #expect(judge.judge(later, at: PeerJudge.overlapMax) == nil)
+        judge.opened(to: later)
+        #expect(judge.introduced.map(\.address) == ["host-6"])
+        #expect(judge.refusedCopies(at: PeerJudge.overlapMax).isEmpty)
+        judge.closed(to: later)
+        #expect(judge.introduced.isEmpty)
+        // A backup from before that start lacks its votes.
+        #expect(judge.judge(server(1, store: 10, incarnation: 6, mark: 7, lineage: [5])) != nil)
+    }
+
+    @Test("a copy is reported, and told to stop once the server has outlived its start")
+    func copyBesideServer() {
+        var judge = knowing
+        judge.opened(to: recorded)
+        #expect(judge.judge(later, at: 1)?.isFinal == false)
+        #expect(judge.judge(later, at: PeerJudge.overlapMax)?.isFinal == false)
+        #expect(judge.judge(later, at: PeerJudge.overlapMax + 1)?.isFinal == true)
+        #expect(judge.judge(recorded) == nil)
+        judge.closed(to: recorded)
+        #expect(judge.dismissal(of: later) != nil)
+        #expect(judge.refusedCopies(at: 20_000).map(\.name) == ["a copy of server 1 at host-6"])
+        #expect(judge.refusedCopies(at: 20_000 + PeerJudge.reportAge).isEmpty)
+    }
+
+    @Test("the recorded start takes its place back from a copy that connected first")
+    func copyFirst() {
+        var judge = knowing
+        let hadRivals = judge.opened(to: later)
+        #expect(judge.judge(recorded) == nil)
+        let hasRivals = judge.opened(to: recorded)
+        #expect(!hadRivals && hasRivals)
+        #expect(judge.judge(later) != nil)
+        #expect(judge.introduced.map(\.address) == ["host-5"])
+    }
+
+    @Test("a server with another cluster.name is refused, and never told to stop")
+    func otherName() {
+        var judge = knowing
+        judge.clusterName = "prod"
+        judge.lost = [2]
+        let old = server(1, store: 10, incarnation: 4, mark: 4, lineage: [4])
+        for var other in [later, old, server(2, store: 20)] {
+            other.clusterName = "staging"
+            #expect(judge.judge(other)?.reason.contains("staging, not prod") == true)
+            #expect(judge.judge(other, at: 60_000)?.isFinal == false)
+            #expect(judge.dismissal(of: other) == nil && !judge.isOldCopy(other))
+        }
+        #expect(judge.refusedCopies(at: 60_000).count == 2)
+        var same = later
+        same.clusterName = "prod"
+        #expect(judge.judge(same) == nil)
+    }
+}
+
+extension PeerJudge {
+    /// Judges a server where the time does not matter.
+    mutating func judge(_ other: Peer) -> Refusal? { judge(other, at: 0) }
 }
 
 @Suite("Servers in gossip")
@@ -131,7 +204,7 @@ struct PublishedServerTests {
         #expect(server.number == 2)
         #expect(server.cluster == cluster)
         #expect(server.store == store)
-        #expect(server.address == ListenAddress(host: "10.0.0.2", port: 8402))
+        #expect(server.address == "10.0.0.2:8402")
         for place in ["", "2", "0/\(cluster.text)", "2/7", "x/\(cluster.text)"] {
             tags["place"] = place
             #expect(PublishedServer(member(tags)) == nil)
