@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+public import Faults
+internal import GroupCore
+internal import Records
+
+extension GroupCoordinator {
+    /// Describes many groups, with one request to each leader for the bounds of all partitions.
+    ///
+    /// - Parameters:
+    ///   - ids: The groups. Those that are gone, or coordinated elsewhere by now, are left out.
+    ///   - partitionsMax: No further group is described once the committed and the assigned
+    ///     partitions add up to this number.
+    /// - Returns: The descriptions, in the order of `ids`.
+    /// - Throws: ``Faults/ErrorCode/shuttingDown``.
+    public func describeGroups(
+        _ ids: [String], partitionsMax: Int
+    ) async throws(Fault) -> [GroupDescription] {
+        guard let broker else { throw Broker.stopping }
+        var cores: [ObjectIdentifier: GroupCore] = [:]
+        var groups: [GroupDescription] = []
+        var count = 0
+        for id in ids where count < partitionsMax {
+            guard let coordinator = coordinator(of: id) else { continue }
+            let key = ObjectIdentifier(coordinator)
+            if cores[key] == nil { cores[key] = try await coordinator.inspect() }
+            guard let overview = cores[key]?.overview(of: id) else { continue }
+            let commits = overview.commits.filter { isCurrent($0.committed, $0.partition.topic) }
+            groups.append(GroupDescription(id, overview, commits))
+            count += overview.members.reduce(commits.count) { $0 + $1.partitions.count }
+        }
+        let describer = GroupBatchDescriber(broker: broker, now: storage.threads.clock.now)
+        return await describer.addingLags(to: groups)
+    }
+}
+
+/// Measures the lag of many groups with few requests to other servers.
+///
+/// The bounds of a partition give the lag of the groups that are at its end. The leader is asked only
+/// for the age of unconsumed records, once for each distinct offset.
+private struct GroupBatchDescriber {
+    private struct Position: Hashable {
+        var partition: OwnedPartition
+        var offset: Offset
+
+        init(_ commit: GroupOffsetDescription) {
+            partition = OwnedPartition(topic: commit.topic, partition: commit.partition)
+            offset = commit.committedOffset
+        }
+    }
+
+    /// The limit for concurrent requests for ages.
+    private static let requestsMax = 32
+
+    let broker: Broker
+    let now: Timestamp
+
+    func addingLags(to groups: [GroupDescription]) async -> [GroupDescription] {
+        let backlogs = await backlogs(at: Set(groups.flatMap(\.offsets).map(Position.init)))
+        return groups.map { group in
+            var group = group
+            for place in group.offsets.indices {
+                let backlog = backlogs[Position(group.offsets[place])]
+                group.offsets[place].logStartOffset = backlog?.logStartOffset
+                group.offsets[place].highWatermark = backlog?.highWatermark
+                group.offsets[place].lag = backlog?.records
+                group.offsets[place].lagMilliseconds = backlog?.milliseconds
+            }
+            return group
+        }
+    }
+
+    /// The backlogs, without those of partitions that cannot be read.
+    private func backlogs(at positions: Set<Position>) async -> [Position: Backlog] {
+        let byPartition = Dictionary(grouping: positions, by: \.partition)
+        let led = byPartition.compactMap { name, positions in
+            ledPartition(name).map { (partition: $0, positions: positions) }
+        }
+        var backlogs: [Position: Backlog] = [:]
+        var behind: [(Position, Partition)] = []
+        for (entry, found) in zip(led, await broker.describe(led.map(\.partition)))
+        where found.isKnown {
+            for position in entry.positions {
+                guard found.state == PartitionState.online.rawValue,
+                    max(position.offset, found.logStartOffset) >= found.highWatermark
+                else {
+                    behind.append((position, entry.partition))
+                    continue
+                }
+                backlogs[position] = Backlog(
+                    logStartOffset: found.logStartOffset, highWatermark: found.highWatermark,
+                    records: 0, milliseconds: 0)
+            }
+        }
+        return backlogs.merging(await measure(behind)) { first, _ in first }
+    }
+
+    /// A partition; `nil` if it was deleted or has no leader.
+    private func ledPartition(_ name: OwnedPartition) -> Partition? {
+        do throws(Fault) {
+            let partition = try broker.partition(name.topic, name.partition)
+            _ = try broker.otherLeader(of: partition)
+            return partition
+        } catch {
+            return nil
+        }
+    }
+
+    private func measure(_ positions: [(Position, Partition)]) async -> [Position: Backlog] {
+        await withTaskGroup(of: (Position, Backlog?).self) { group in
+            var backlogs: [Position: Backlog] = [:]
+            // A leader that does not answer would cost its timeout for each position.
+            var failed: Set<OwnedPartition> = []
+            var runningCount = 0
+            for (position, partition) in positions {
+                if runningCount == Self.requestsMax, let (done, backlog) = await group.next() {
+                    runningCount -= 1
+                    backlogs[done] = backlog
+                    if backlog == nil { failed.insert(done.partition) }
+                }
+                guard !failed.contains(position.partition) else { continue }
+                runningCount += 1
+                group.addTask {
+                    // The committed offset is reported even if the partition cannot be read.
+                    (
+                        position,
+                        try? await broker.backlog(of: partition, from: position.offset, now: now)
+                    )
+                }
+            }
+            for await (done, backlog) in group { backlogs[done] = backlog }
+            return backlogs
+        }
+    }
+}
+
+extension GroupDescription {
+    /// The description of a group, without bounds and lags.
+    fileprivate init(_ id: String, _ overview: GroupOverview, _ commits: [GroupOverview.Commit]) {
+        var owners: [OwnedPartition: String] = [:]
+        let members = overview.members.map { member in
+            let partitions = member.partitions.map {
+                OwnedPartition(topic: $0.topic, partition: Int($0.partition))
+            }
+            for partition in partitions { owners[partition] = member.memberID }
+            return GroupMemberDescription(
+                id: member.memberID, instanceID: member.instanceID, clientID: member.clientID,
+                clientHost: member.clientHost, partitions: partitions)
+        }
+        let offsets = commits.map { commit in
+            let (topic, number) = (commit.partition.topic, Int(commit.partition.partition))
+            return GroupOffsetDescription(
+                topic: topic, partition: number, committedOffset: commit.committed.offset,
+                metadata: commit.committed.metadata, commitTime: commit.committed.commitTime,
+                memberID: owners[OwnedPartition(topic: topic, partition: number)])
+        }
+        self.init(
+            id: id, state: overview.state.rawValue, protocolType: overview.protocolType,
+            protocolName: overview.protocolName, generation: overview.generation,
+            members: members, offsets: offsets)
+    }
+}
