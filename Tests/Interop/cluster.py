@@ -4,40 +4,21 @@
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from gossip import next_address
-from server import Server, eventually
+from launcher import ProcessCluster, new_addresses  # noqa: F401 (tests import it from here)
+from server import eventually
 
 SECONDS = 60
 
 
-def new_addresses():
-    """Settings with an address of the loopback's own and the usual ports."""
-    host = next_address()
-    return {"listen.grpc.address": f"{host}:8400", "listen.peers.address": f"{host}:8402",
-            "listen.kafka.address": f"{host}:9092", "gossip.bind": f"{host}:7946"}
-
-
-class Cluster:
-    """Servers by their number in the cluster.
-
-    Each has an address of the loopback's own and the usual ports, so that a server that was killed
-    finds its ports free again, whatever connections have begun meanwhile.
-    """
+class Cluster(ProcessCluster):
+    """A cluster with the calls of a Kafka client that tests need."""
 
     def __init__(self, binary, directory, count=3):
-        self.servers = {number: Server(binary, directory / f"server-{number}")
-                        for number in range(1, count + 1)}
-        for number, server in self.servers.items():
-            server.settings = {
-                "node.id": f"server-{number}", "gossip.profile": "local", **new_addresses()}
+        super().__init__(binary, directory, count)
         self.client = {}  # What librdkafka needs to connect, such as the files of TLS.
 
     def start(self):
-        """Starts one server after the other, so that their numbers are known."""
-        first = self.servers[1].start()
-        for number in range(2, len(self.servers) + 1):
-            self.servers[number].settings["gossip.seeds"] = first.gossip
-            self.servers[number].start()
+        super().start()
         # librdkafka ends requests to a broker that the next server does not name.
         eventually(lambda: all(
             set(AdminClient({"bootstrap.servers": server.kafka, **self.client}).list_topics(
@@ -46,11 +27,6 @@ class Cluster:
         # The first server founded the cluster with the only replicas of the groups' topic.
         self.wait_until_in_sync("__cordwood_groups")
         return self
-
-    @property
-    def kafka(self):
-        """The addresses of all servers, for clients that are to survive the death of any."""
-        return ",".join(server.kafka for server in self.servers.values())
 
     def admin(self):
         return AdminClient({"bootstrap.servers": self.kafka, **self.client})
@@ -83,13 +59,6 @@ class Cluster:
                 and set(partition.isrs) == set(partition.replicas)
                 for partition in found.partitions.values())
         eventually(whole, SECONDS, f"that all replicas of {topic} are in sync")
-
-    def log(self):
-        return "\n".join(server.log() for server in self.servers.values())
-
-    def kill(self):
-        for server in self.servers.values():
-            server.kill()
 
 
 @pytest.fixture(scope="module")

@@ -2,8 +2,6 @@
 """The stock `serf` agent, and Cordwood's commands about members, for the tests of gossip."""
 
 import base64
-import ipaddress
-import itertools
 import json
 import os
 import pathlib
@@ -12,16 +10,10 @@ import signal
 import socket
 import subprocess
 
+from launcher import next_address
 from server import environment, eventually
 
 SECONDS = 60
-# Each agent has an address of the loopback's own, as it would have on a network; processes that
-# run these tests at the same time take others.
-addresses = itertools.count(int(ipaddress.IPv4Address("127.20.0.2")) + os.getpid() % 4096 * 256)
-
-
-def next_address():
-    return str(ipaddress.IPv4Address(next(addresses)))
 
 
 def new_key(path, size=32):

@@ -8,8 +8,6 @@ import signal
 import subprocess
 import time
 
-import grpc
-
 ADDRESS = r"\W+?((?:[\d.]+|\[[^\]]+\]):[1-9]\d*)"
 READY = re.compile(rf"listening\b[^\n]*?\baddress{ADDRESS}")
 KAFKA_READY = re.compile(rf"kafka{ADDRESS}")
@@ -80,8 +78,23 @@ class Server:
     def log(self):
         return self.log_path.read_text(errors="replace")
 
+    def client_environment(self):
+        """The environment of a command that calls this server, without the user's client.yaml."""
+        return {**environment({}), "CORDWOOD_SERVER": self.address,
+                "XDG_CONFIG_HOME": str(self.directory)}
+
+    def command(self, *arguments, within=60):
+        """The output of a command that calls this server and must succeed."""
+        words = [str(argument) for argument in arguments]
+        result = subprocess.run([self.binary, *words], env=self.client_environment(), text=True,
+                                stdin=subprocess.DEVNULL, capture_output=True, timeout=within)
+        assert result.returncode == 0, f"cordwood {' '.join(words)}:\n{result.stdout}{result.stderr}"
+        return result.stdout
+
     def channel(self, **options):
         """A connection of its own, closed with the server."""
+        # Imported here, since the benchmarks start servers without the tests' packages.
+        import grpc
         arguments = [("grpc.use_local_subchannel_pool", 1),
                      ("grpc.max_receive_message_length", -1),
                      ("grpc.max_send_message_length", -1)]
