@@ -13,7 +13,8 @@ from grpc_status import rpc_status
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROTOS = ["log/v1/log.proto", "cordwood/v1/records.proto", "cordwood/v1/log_service.proto",
           "cordwood/v1/topic_service.proto", "cordwood/v1/producer_service.proto",
-          "cordwood/v1/cluster_service.proto", "cordwood/v1/access_service.proto"]
+          "cordwood/v1/cluster_service.proto", "cordwood/v1/access_service.proto",
+          "cordwood/v1/group_service.proto"]
 
 GENERATED = tempfile.TemporaryDirectory(prefix="cordwood-protos-")
 subprocess.run(
@@ -25,6 +26,8 @@ from cordwood.v1 import access_service_pb2 as access  # noqa: E402
 from cordwood.v1 import access_service_pb2_grpc as access_grpc  # noqa: E402
 from cordwood.v1 import cluster_service_pb2 as clusters  # noqa: E402
 from cordwood.v1 import cluster_service_pb2_grpc as clusters_grpc  # noqa: E402
+from cordwood.v1 import group_service_pb2 as groups  # noqa: E402
+from cordwood.v1 import group_service_pb2_grpc as groups_grpc  # noqa: E402
 from cordwood.v1 import log_service_pb2 as logs  # noqa: E402
 from cordwood.v1 import log_service_pb2_grpc as logs_grpc  # noqa: E402
 from cordwood.v1 import producer_service_pb2 as producers  # noqa: E402

@@ -24,7 +24,7 @@ METHODS = {
         "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup"},
     "cordwood.v1.ClusterService": {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
-        "RecoverCluster", "BalanceReplicas", "ListClients"},
+        "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions"},
     "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "SetLogLevel"},
     "cordwood.v1.MemberService": {
         "ListMembers", "WatchMembers", "JoinMembers", "LeaveMembers", "ForceLeave", "SendEvent",

@@ -120,7 +120,7 @@ struct GroupLagCommand: Verb {
         if let group {
             descriptions = [try await client.describeGroup(group)]
         } else {
-            descriptions = try await Self.describeAll(client)
+            descriptions = try await client.describeGroups()
         }
         let lags = descriptions.map(GroupLag.init)
         guard output.format == .table else {
@@ -137,19 +137,6 @@ struct GroupLagCommand: Verb {
         let offsets = Listing(description.offsets.map { GroupRows.fields(of: $0) })
         let table = offsets.rows.isEmpty ? "" : offsets.table() + "\n"
         try await session.output.write(table + lag.text + "\n")
-    }
-
-    /// Describes all groups, except those that are deleted meanwhile.
-    private static func describeAll(_ client: CordwoodClient) async throws -> [GroupDescription] {
-        var descriptions: [GroupDescription] = []
-        for group in try await client.listGroups() {
-            do throws(CordwoodError) {
-                descriptions.append(try await client.describeGroup(group.name))
-            } catch {
-                guard error.code == .groupNotFound else { throw error }
-            }
-        }
-        return descriptions
     }
 
     private static func json(_ lag: GroupLag, _ description: GroupDescription) -> JSON {

@@ -13,13 +13,44 @@ extension CordwoodClient {
     ) async throws(CordwoodError) -> [ConsumerGroup] {
         var request = Cordwood_V1_ListGroupsRequest()
         request.states = states.map(\.rawValue)
-        var groups: [ConsumerGroup] = []
+        return try await pages(of: request).flatMap { $0.groups.map(ConsumerGroup.init) }
+    }
+
+    /// Describes all consumer groups, by name, except those that are deleted meanwhile.
+    ///
+    /// One call returns several thousand groups. Servers of earlier releases take one call a group.
+    public func describeGroups() async throws(CordwoodError) -> [GroupDescription] {
+        var request = Cordwood_V1_ListGroupsRequest()
+        request.describe = true
+        var descriptions: [GroupDescription] = []
+        for page in try await pages(of: request) {
+            var described = page.descriptions[...]
+            for group in page.groups {
+                if let next = described.first, next.group.name.utf8.elementsEqual(group.name.utf8) {
+                    descriptions.append(GroupDescription(described.removeFirst()))
+                    continue
+                }
+                do throws(CordwoodError) {
+                    descriptions.append(try await describeGroup(group.name))
+                } catch {
+                    guard error.code == .groupNotFound else { throw error }
+                }
+            }
+        }
+        return descriptions
+    }
+
+    private func pages(
+        of first: Cordwood_V1_ListGroupsRequest
+    ) async throws(CordwoodError) -> [Cordwood_V1_ListGroupsResponse] {
+        var request = first
+        var pages: [Cordwood_V1_ListGroupsResponse] = []
         repeat {
             let page = request
             let answer = try await servers.read { server, options in
                 try await server.groups.listGroups(page, options: options)
             }
-            groups += answer.groups.map(ConsumerGroup.init)
+            pages.append(answer)
             // Page tokens must increase, or a faulty server could keep this loop running for ever.
             // Two spellings of one name are equal as strings, and are ordered by their bytes.
             let (last, next) = (request.pageToken, answer.nextPageToken)
@@ -31,7 +62,7 @@ extension CordwoodClient {
             }
             request.pageToken = next
         } while !request.pageToken.isEmpty
-        return groups
+        return pages
     }
 
     /// Returns a group with its members, their assignments and the group's lag.
@@ -43,10 +74,7 @@ extension CordwoodClient {
         let answer = try await servers.read { server, options in
             try await server.groups.describeGroup(request, options: options)
         }
-        return GroupDescription(
-            group: ConsumerGroup(answer.group), assignor: answer.protocol,
-            generation: Int(answer.generation), members: answer.members.map(GroupMember.init),
-            offsets: answer.offsets.map(GroupOffset.init))
+        return GroupDescription(answer)
     }
 
     /// Resets a group's committed offsets.
@@ -139,6 +167,15 @@ extension ConsumerGroup {
             protocolType: message.protocolType, memberCount: Int(message.memberCount),
             coordinator: Coordinator(
                 nodeID: message.coordinator.nodeID, address: message.coordinator.address))
+    }
+}
+
+extension GroupDescription {
+    init(_ message: Cordwood_V1_DescribeGroupResponse) {
+        self.init(
+            group: ConsumerGroup(message.group), assignor: message.protocol,
+            generation: Int(message.generation), members: message.members.map(GroupMember.init),
+            offsets: message.offsets.map(GroupOffset.init))
     }
 }
 

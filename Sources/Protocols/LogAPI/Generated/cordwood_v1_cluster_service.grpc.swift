@@ -100,6 +100,19 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListPendingPartitions" metadata.
+        public enum ListPendingPartitions: Sendable {
+            /// Request type for "ListPendingPartitions".
+            public typealias Input = Cordwood_V1_ListPendingPartitionsRequest
+            /// Response type for "ListPendingPartitions".
+            public typealias Output = Cordwood_V1_ListPendingPartitionsResponse
+            /// Descriptor for "ListPendingPartitions".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ListPendingPartitions",
+                type: .unary
+            )
+        }
         /// Namespace for "RecoverCluster" metadata.
         public enum RecoverCluster: Sendable {
             /// Request type for "RecoverCluster".
@@ -134,6 +147,7 @@ public enum Cordwood_V1_ClusterService: Sendable {
             RemoveServer.descriptor,
             MovePartition.descriptor,
             BalanceReplicas.descriptor,
+            ListPendingPartitions.descriptor,
             RecoverCluster.descriptor,
             ListClients.descriptor
         ]
@@ -277,6 +291,26 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_BalanceReplicasRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_BalanceReplicasResponse>
+
+        /// Handle the "ListPendingPartitions" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+        /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListPendingPartitionsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListPendingPartitionsResponse` messages.
+        func listPendingPartitions(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListPendingPartitionsResponse>
 
         /// Handle the "RecoverCluster" method.
         ///
@@ -441,6 +475,26 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_BalanceReplicasResponse>
 
+        /// Handle the "ListPendingPartitions" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+        /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListPendingPartitionsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListPendingPartitionsResponse` message.
+        func listPendingPartitions(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListPendingPartitionsResponse>
+
         /// Handle the "RecoverCluster" method.
         ///
         /// > Source IDL Documentation:
@@ -602,6 +656,26 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_BalanceReplicasResponse
 
+        /// Handle the "ListPendingPartitions" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+        /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListPendingPartitionsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListPendingPartitionsResponse` to respond with.
+        func listPendingPartitions(
+            request: Cordwood_V1_ListPendingPartitionsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListPendingPartitionsResponse
+
         /// Handle the "RecoverCluster" method.
         ///
         /// > Source IDL Documentation:
@@ -713,6 +787,17 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ListPendingPartitions.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListPendingPartitionsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListPendingPartitionsResponse>(),
+            handler: { request, context in
+                try await self.listPendingPartitions(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_ClusterService.Method.RecoverCluster.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RecoverClusterRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RecoverClusterResponse>(),
@@ -800,6 +885,17 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_BalanceReplicasResponse> {
         let response = try await self.balanceReplicas(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func listPendingPartitions(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListPendingPartitionsResponse> {
+        let response = try await self.listPendingPartitions(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -903,6 +999,19 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_BalanceReplicasResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_BalanceReplicasResponse>(
             message: try await self.balanceReplicas(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listPendingPartitions(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListPendingPartitionsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListPendingPartitionsResponse>(
+            message: try await self.listPendingPartitions(
                 request: request.message,
                 context: context
             ),
@@ -1090,6 +1199,31 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_BalanceReplicasResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_BalanceReplicasResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListPendingPartitions" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+        /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListPendingPartitionsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListPendingPartitionsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListPendingPartitionsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listPendingPartitions<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListPendingPartitionsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListPendingPartitionsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListPendingPartitionsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "RecoverCluster" method.
@@ -1369,6 +1503,42 @@ extension Cordwood_V1_ClusterService {
             )
         }
 
+        /// Call the "ListPendingPartitions" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+        /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListPendingPartitionsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListPendingPartitionsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListPendingPartitionsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listPendingPartitions<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListPendingPartitionsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListPendingPartitionsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListPendingPartitionsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ListPendingPartitions.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "RecoverCluster" method.
         ///
         /// > Source IDL Documentation:
@@ -1617,6 +1787,37 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_BalanceReplicasRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_BalanceReplicasResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListPendingPartitions" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+    /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+    /// > seconds.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListPendingPartitionsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listPendingPartitions<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListPendingPartitionsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListPendingPartitionsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listPendingPartitions(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListPendingPartitionsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListPendingPartitionsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1882,6 +2083,41 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             metadata: metadata
         )
         return try await self.balanceReplicas(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListPendingPartitions" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the partitions whose replicas are moving, have to leave a draining server or lack records,
+    /// > with the bytes that are left to copy. Asks the other servers, and waits for them for at most two
+    /// > seconds.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listPendingPartitions<Result>(
+        _ message: Cordwood_V1_ListPendingPartitionsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListPendingPartitionsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListPendingPartitionsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listPendingPartitions(
             request: request,
             options: options,
             onResponse: handleResponse

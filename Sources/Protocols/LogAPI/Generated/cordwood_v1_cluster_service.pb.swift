@@ -400,6 +400,69 @@ public nonisolated struct Cordwood_V1_ReplicaMove: Sendable {
   public init() {}
 }
 
+/// A request for the partitions whose replicas are not complete, or not where they belong.
+public nonisolated struct Cordwood_V1_ListPendingPartitionsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topics to include. Empty means all.
+  public var topics: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The partitions whose replicas are not complete, or not where they belong.
+public nonisolated struct Cordwood_V1_ListPendingPartitionsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The partitions, sorted by topic and number.
+  public var partitions: [Cordwood_V1_PendingPartition] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A partition whose replicas are not complete, or not where they belong.
+public nonisolated struct Cordwood_V1_PendingPartition: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topic's name.
+  public var topic: String = String()
+
+  /// The partition's number.
+  public var partition: Int32 = 0
+
+  /// The number of the leader. 0 if there is none.
+  public var leader: Int32 = 0
+
+  /// Whether a move has begun and is not finished.
+  public var moving: Bool = false
+
+  /// The numbers of the servers that shall have a replica.
+  public var servers: [Int32] = []
+
+  /// The numbers of the servers that lose their replica when the move is finished.
+  public var leavingServers: [Int32] = []
+
+  /// The size of the leader's replica in bytes. 0 without a leader.
+  public var sizeBytes: UInt64 = 0
+
+  /// The bytes that the replicas on `servers` lack, together. Servers that do not answer are left out.
+  public var missingBytes: UInt64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 /// A request for the clients.
 public nonisolated struct Cordwood_V1_ListClientsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1252,6 +1315,131 @@ nonisolated extension Cordwood_V1_ReplicaMove: SwiftProtobuf.Message, SwiftProto
     if lhs.from != rhs.from {return false}
     if lhs.to != rhs.to {return false}
     if lhs.bytes != rhs.bytes {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListPendingPartitionsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListPendingPartitionsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.topics) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.topics, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListPendingPartitionsRequest, rhs: Cordwood_V1_ListPendingPartitionsRequest) -> Bool {
+    if lhs.topics != rhs.topics {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListPendingPartitionsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListPendingPartitionsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partitions\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.partitions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListPendingPartitionsResponse, rhs: Cordwood_V1_ListPendingPartitionsResponse) -> Bool {
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PendingPartition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PendingPartition"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partition\0\u{1}leader\0\u{1}moving\0\u{1}servers\0\u{3}leaving_servers\0\u{3}size_bytes\0\u{3}missing_bytes\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.partition) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.leader) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.moving) }()
+      case 5: try { try decoder.decodeRepeatedInt32Field(value: &self.servers) }()
+      case 6: try { try decoder.decodeRepeatedInt32Field(value: &self.leavingServers) }()
+      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.sizeBytes) }()
+      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.missingBytes) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if self.partition != 0 {
+      try visitor.visitSingularInt32Field(value: self.partition, fieldNumber: 2)
+    }
+    if self.leader != 0 {
+      try visitor.visitSingularInt32Field(value: self.leader, fieldNumber: 3)
+    }
+    if self.moving != false {
+      try visitor.visitSingularBoolField(value: self.moving, fieldNumber: 4)
+    }
+    if !self.servers.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.servers, fieldNumber: 5)
+    }
+    if !self.leavingServers.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.leavingServers, fieldNumber: 6)
+    }
+    if self.sizeBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sizeBytes, fieldNumber: 7)
+    }
+    if self.missingBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.missingBytes, fieldNumber: 8)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PendingPartition, rhs: Cordwood_V1_PendingPartition) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.partition != rhs.partition {return false}
+    if lhs.leader != rhs.leader {return false}
+    if lhs.moving != rhs.moving {return false}
+    if lhs.servers != rhs.servers {return false}
+    if lhs.leavingServers != rhs.leavingServers {return false}
+    if lhs.sizeBytes != rhs.sizeBytes {return false}
+    if lhs.missingBytes != rhs.missingBytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -224,6 +224,10 @@ public nonisolated struct Cordwood_V1_ListGroupsRequest: Sendable {
   /// The `next_page_token` of the previous page. Empty for the first page.
   public var pageToken: String = String()
 
+  /// Whether to return the descriptions of the groups too. A page then ends at about 3 MiB, so it
+  /// may have fewer groups than `page_size`.
+  public var describe: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -240,6 +244,10 @@ public nonisolated struct Cordwood_V1_ListGroupsResponse: Sendable {
 
   /// The `page_token` for the next page. Empty if this is the last page.
   public var nextPageToken: String = String()
+
+  /// The descriptions of `groups`, in the same order, if the request set `describe`. Servers of
+  /// earlier releases leave theirs out; `DescribeGroup` returns those.
+  public var descriptions: [Cordwood_V1_DescribeGroupResponse] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -751,7 +759,7 @@ nonisolated extension Cordwood_V1_GroupOffset: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension Cordwood_V1_ListGroupsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListGroupsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}states\0\u{3}page_size\0\u{3}page_token\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}states\0\u{3}page_size\0\u{3}page_token\0\u{1}describe\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -762,6 +770,7 @@ nonisolated extension Cordwood_V1_ListGroupsRequest: SwiftProtobuf.Message, Swif
       case 1: try { try decoder.decodeRepeatedStringField(value: &self.states) }()
       case 2: try { try decoder.decodeSingularInt32Field(value: &self.pageSize) }()
       case 3: try { try decoder.decodeSingularStringField(value: &self.pageToken) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.describe) }()
       default: break
       }
     }
@@ -777,6 +786,9 @@ nonisolated extension Cordwood_V1_ListGroupsRequest: SwiftProtobuf.Message, Swif
     if !self.pageToken.isEmpty {
       try visitor.visitSingularStringField(value: self.pageToken, fieldNumber: 3)
     }
+    if self.describe != false {
+      try visitor.visitSingularBoolField(value: self.describe, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -784,6 +796,7 @@ nonisolated extension Cordwood_V1_ListGroupsRequest: SwiftProtobuf.Message, Swif
     if lhs.states != rhs.states {return false}
     if lhs.pageSize != rhs.pageSize {return false}
     if lhs.pageToken != rhs.pageToken {return false}
+    if lhs.describe != rhs.describe {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -791,7 +804,7 @@ nonisolated extension Cordwood_V1_ListGroupsRequest: SwiftProtobuf.Message, Swif
 
 nonisolated extension Cordwood_V1_ListGroupsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListGroupsResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{3}next_page_token\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{3}next_page_token\0\u{1}descriptions\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -801,6 +814,7 @@ nonisolated extension Cordwood_V1_ListGroupsResponse: SwiftProtobuf.Message, Swi
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.nextPageToken) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.descriptions) }()
       default: break
       }
     }
@@ -813,12 +827,16 @@ nonisolated extension Cordwood_V1_ListGroupsResponse: SwiftProtobuf.Message, Swi
     if !self.nextPageToken.isEmpty {
       try visitor.visitSingularStringField(value: self.nextPageToken, fieldNumber: 2)
     }
+    if !self.descriptions.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.descriptions, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListGroupsResponse, rhs: Cordwood_V1_ListGroupsResponse) -> Bool {
     if lhs.groups != rhs.groups {return false}
     if lhs.nextPageToken != rhs.nextPageToken {return false}
+    if lhs.descriptions != rhs.descriptions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

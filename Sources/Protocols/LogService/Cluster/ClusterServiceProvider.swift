@@ -67,6 +67,49 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         }
     }
 
+    func listPendingPartitions(
+        request: ServerRequest<Cordwood_V1_ListPendingPartitionsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListPendingPartitionsResponse> {
+        try await answer {
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let broker = try scope.broker(for: .describe)
+            let topics = Set(request.message.topics)
+            guard request.metadata.callRoute != .passed else {
+                return await Self.replicas(of: topics, at: broker)
+            }
+            let pending = PendingPartitions(await broker.survey(), topics: topics)
+            var narrowed = request
+            narrowed.message.topics = pending.topics
+            guard !narrowed.message.topics.isEmpty else { return .init() }
+            let (answers, _) = try await serviceContext.askAll(narrowed, context, in: scope) {
+                await Self.replicas(of: Set($0.topics), at: broker)
+            }
+            return .with { $0.partitions = pending.messages(sizes: answers.flatMap(\.partitions)) }
+        }
+    }
+
+    /// The sizes of this server's replicas of topics; 0 for a replica that is not open yet.
+    private static func replicas(
+        of topics: Set<String>, at broker: Broker
+    ) async -> Cordwood_V1_ListPendingPartitionsResponse {
+        var response = Cordwood_V1_ListPendingPartitionsResponse()
+        for topic in broker.clusterState.topics where topics.contains(topic.name) {
+            for (number, placement) in topic.placements.enumerated()
+            where placement.replicas.contains(where: { $0.server == broker.serverNumber }) {
+                // A topic that was deleted meanwhile has no size.
+                let found = try? await broker.partition(id: topic.id, number: number).describe()
+                response.partitions.append(
+                    .with {
+                        $0.topic = topic.name
+                        $0.partition = Int32(clamping: number)
+                        $0.servers = [Int32(clamping: broker.serverNumber)]
+                        $0.sizeBytes = found?.sizeBytes ?? 0
+                    })
+            }
+        }
+        return response
+    }
+
     // MARK: Changes
 
     func setServerMode(

@@ -38,20 +38,12 @@ extension GroupServiceProvider {
                 return ServerResponse(message: try await list(request.message, in: scope))
             }
             // Each coordinator returns its first page; the first page of all is among these.
-            var found: [Cordwood_V1_Group] = []
-            var isPart = false
+            var pages: [Cordwood_V1_ListGroupsResponse] = []
             for server in try broker.groupCoordinators.sorted() {
-                let answer = try await ask(server, request, context, in: scope, list).message
-                found += answer.groups
-                isPart = isPart || !answer.nextPageToken.isEmpty
+                pages.append(try await ask(server, request, context, in: scope, list).message)
             }
-            found.sort { Self.isListed($0.name, before: $1.name) }
-            var response = Cordwood_V1_ListGroupsResponse()
-            response.groups = Array(found.prefix(Self.pageSize(of: request.message)))
-            if isPart || found.count > response.groups.count, let last = response.groups.last {
-                response.nextPageToken = last.name
-            }
-            return ServerResponse(message: response)
+            return ServerResponse(
+                message: GroupPage.merge(pages, countMax: Self.pageSize(of: request.message)))
         }
     }
 

@@ -13,6 +13,10 @@ internal import SwiftProtobuf
 struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     /// The limit for groups on one page.
     static let pageSizeMax = 1000
+    /// The limit for groups on a page with descriptions, which its bytes limit too.
+    private static let describedPageSizeMax = 10_000
+    /// The number of partitions after which a coordinator describes no further group for a page.
+    private static let describedPartitionsMax = 40_000
     /// The possible states of a group.
     static let states = [
         "Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead",
@@ -96,23 +100,33 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
                 memberCount: $0.memberCount)
         }
         if found.count > pageSize { response.nextPageToken = found[pageSize - 1].id }
+        if request.describe {
+            // `groups` stays complete: an earlier release that merges the pages relies on that.
+            response.descriptions = try await describeFirst(response.groups.map(\.name), in: scope)
+        }
         return response
+    }
+
+    /// Describes as many groups as fit on a page, without those that the caller may not describe.
+    private func describeFirst(
+        _ ids: [String], in scope: RequestScope
+    ) async throws -> [Cordwood_V1_DescribeGroupResponse] {
+        let (coordinator, allowed, _) = scope.groups(for: .describe, on: ids)
+        let groups = try await coordinator.describeGroups(
+            allowed, partitionsMax: Self.describedPartitionsMax)
+        var bytes = 0
+        return await messages(of: groups, in: scope).prefix { description in
+            defer { bytes += GroupPage.size(of: description) }
+            return bytes < GroupPage.bytesMax
+        }
     }
 
     func describe(
         _ request: Cordwood_V1_DescribeGroupRequest, in scope: RequestScope
     ) async throws -> Cordwood_V1_DescribeGroupResponse {
         let group = try await scope.groups(for: .describe, on: request.group)
-            .describeGroup(request.group).visible(in: scope)
-        var response = Cordwood_V1_DescribeGroupResponse()
-        response.group = message(
-            group.id, state: group.state, protocolType: group.protocolType,
-            memberCount: group.members.count)
-        response.protocol = group.protocolName
-        response.generation = group.generation
-        response.members = group.members.map(Cordwood_V1_GroupMember.init)
-        response.offsets = await offsets(of: group, in: scope)
-        return response
+            .describeGroup(request.group)
+        return await messages(of: [group], in: scope)[0]
     }
 
     func reset(
@@ -166,7 +180,8 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     // MARK: - Helpers
 
     static func pageSize(of request: Cordwood_V1_ListGroupsRequest) -> Int {
-        request.pageSize == 0 ? pageSizeMax : min(Int(request.pageSize), pageSizeMax)
+        let limit = request.describe ? describedPageSizeMax : pageSizeMax
+        return request.pageSize == 0 ? limit : min(Int(request.pageSize), limit)
     }
 
     private func message(
@@ -182,43 +197,64 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         }
     }
 
-    /// The committed offsets, and the assigned partitions without one.
-    private func offsets(
-        of group: GroupDescription, in scope: RequestScope
-    ) async -> [Cordwood_V1_GroupOffset] {
-        var rows: [OwnedPartition: Cordwood_V1_GroupOffset] = [:]
-        for offset in group.offsets {
-            rows[OwnedPartition(topic: offset.topic, partition: offset.partition)] =
-                Cordwood_V1_GroupOffset(offset)
-        }
-        var assigned: [(owned: OwnedPartition, partition: Partition)] = []
-        for member in group.members {
-            for owned in member.partitions where rows[owned] == nil {
+    /// The descriptions of groups, as far as the caller may see their topics.
+    private func messages(
+        of groups: [GroupDescription], in scope: RequestScope
+    ) async -> [Cordwood_V1_DescribeGroupResponse] {
+        let groups = groups.map { $0.visible(in: scope) }
+        let uncommitted = groups.map(\.uncommitted)
+        let bounds = await bounds(of: Set(uncommitted.flatMap(\.keys)), in: scope)
+        return zip(groups, uncommitted).map { group, uncommitted in
+            var rows = group.offsets.map(Cordwood_V1_GroupOffset.init)
+            for (owned, member) in uncommitted {
                 var row = Cordwood_V1_GroupOffset()
                 row.partition = Cordwood_V1_TopicPartition(owned.topic, owned.partition)
-                row.memberID = member.id
-                rows[owned] = row
-                do throws(Fault) {
-                    assigned.append(
-                        (
-                            owned,
-                            try scope.partition(owned.topic, owned.partition, for: .describe)
-                        ))
-                } catch {
-                    // A deleted partition has no bounds to report.
+                row.memberID = member
+                if let found = bounds[owned] {
+                    row.logStartOffset = found.logStartOffset.rawValue
+                    row.highWatermark = found.highWatermark.rawValue
                 }
+                rows.append(row)
             }
+            var response = Cordwood_V1_DescribeGroupResponse()
+            response.group = message(
+                group.id, state: group.state, protocolType: group.protocolType,
+                memberCount: group.members.count)
+            response.protocol = group.protocolName
+            response.generation = group.generation
+            response.members = group.members.map(Cordwood_V1_GroupMember.init)
+            response.offsets = rows.sorted {
+                ($0.partition.topic, $0.partition.partition)
+                    < ($1.partition.topic, $1.partition.partition)
+            }
+            return response
         }
-        let found = await broker.describe(assigned.map(\.partition))
-        for ((owned, _), partition) in zip(assigned, found) where partition.isKnown {
-            rows[owned]?.logStartOffset = partition.logStartOffset.rawValue
-            rows[owned]?.highWatermark = partition.highWatermark.rawValue
+    }
+
+    /// Describes partitions, without those whose bounds are unknown.
+    private func bounds(
+        of names: Set<OwnedPartition>, in scope: RequestScope
+    ) async -> [OwnedPartition: PartitionDescription] {
+        let partitions = names.compactMap { name in
+            // A deleted partition has no bounds to report.
+            (try? scope.partition(name.topic, name.partition, for: .describe)).map { (name, $0) }
         }
-        return rows.sorted { $0.key < $1.key }.map(\.value)
+        let found = await broker.describe(partitions.map(\.1))
+        return Dictionary(uniqueKeysWithValues: zip(partitions.map(\.0), found))
+            .filter(\.value.isKnown)
     }
 }
 
 extension GroupDescription {
+    /// The assigned partitions without a committed offset, and their members.
+    fileprivate var uncommitted: [OwnedPartition: String] {
+        let committed = Set(
+            offsets.map { OwnedPartition(topic: $0.topic, partition: $0.partition) })
+        let assigned = members.flatMap { member in member.partitions.map { ($0, member.id) } }
+        return Dictionary(
+            assigned.filter { !committed.contains($0.0) }, uniquingKeysWith: { first, _ in first })
+    }
+
     /// The group without the topics that a caller may not see.
     fileprivate func visible(in scope: RequestScope) -> GroupDescription {
         func sees(_ topic: String) -> Bool {

@@ -19,7 +19,7 @@ extension TelemetryServiceProvider {
                     .invalidArgument,
                     "a trace's id has 32 hexadecimal digits in lower case, not all of them 0")
             }
-            let (answers, _) = try await askAll(request, context, for: .describe) {
+            let (answers, _) = try await serviceContext.askAll(request, context, for: .describe) {
                 (_, broker) async throws -> Cordwood_V1_GetTraceResponse in
                 .with {
                     $0.spans = broker.requests.traces.spans(of: id).map {

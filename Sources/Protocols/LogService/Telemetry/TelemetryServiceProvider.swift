@@ -11,9 +11,6 @@ internal import SwiftProtobuf
 ///
 /// The server that a client calls asks all others the same, each for itself.
 struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
-    /// The time for the answers of the other servers: people wait for them.
-    private static let answerTime = "900m"
-
     let serviceContext: ServiceContext
 
     init(_ serviceContext: ServiceContext) {
@@ -24,7 +21,9 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_GetFiguresRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_GetFiguresResponse> {
         try await answer {
-            let (answers, missing) = try await askAll(request, context, for: .describe) {
+            let (answers, missing) = try await serviceContext.askAll(
+                request, context, for: .describe
+            ) {
                 (_, broker) async throws -> Cordwood_V1_GetFiguresResponse in
                 let figures = await Cordwood_V1_ServerFigures(of: broker)
                 return .with { $0.servers = [figures] }
@@ -44,7 +43,7 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
             try RequestChecks.topicName(name)
             let scope = serviceContext.scope(of: request.metadata, context)
             _ = try scope.topic(name, for: .describe)
-            let (answers, _) = try await askAll(request, context, in: scope) {
+            let (answers, _) = try await serviceContext.askAll(request, context, in: scope) {
                 _ async throws -> Cordwood_V1_DescribeStorageResponse in
                 let broker = try scope.broker(for: .describe, onTopic: name)
                 let partitions = try await broker.storage(ofTopic: name)
@@ -69,7 +68,7 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
             let scope = serviceContext.scope(of: request.metadata, context)
             let broker = try scope.recording(AuditChange("set log level of \(target) to \(level)"))
                 .broker(for: .alter)
-            let (answers, _) = try await askAll(request, context, in: scope) {
+            let (answers, _) = try await serviceContext.askAll(request, context, in: scope) {
                 message async throws -> Cordwood_V1_SetLogLevelResponse in
                 let wanted =
                     try message.server.isEmpty ? nil : broker.serverNumber(named: message.server)
@@ -87,59 +86,6 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
                 return .with { $0.servers = [Int32(clamping: broker.serverNumber)] }
             }
             return .with { $0.servers = answers.flatMap(\.servers).sorted() }
-        }
-    }
-
-    // MARK: All servers
-
-    /// Asks all servers that can be reached, for an operation on the cluster.
-    func askAll<Request: Message, Response: Message>(
-        _ request: ServerRequest<Request>, _ context: ServerContext, for operation: Operation,
-        _ answer: @escaping @Sendable (Request, Broker) async throws -> Response
-    ) async throws -> (answers: [Response], missing: [UInt32]) {
-        let scope = serviceContext.scope(of: request.metadata, context)
-        let broker = try scope.broker(for: operation)
-        return try await askAll(request, context, in: scope) { try await answer($0, broker) }
-    }
-
-    /// Asks all servers that can be reached; another server's call is answered only for this one.
-    ///
-    /// - Throws: The error of this server; those of others count as no answer.
-    func askAll<Request: Message, Response: Message>(
-        _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope,
-        _ answer: (Request) async throws -> Response
-    ) async throws -> (answers: [Response], missing: [UInt32]) {
-        let broker = serviceContext.broker
-        let others =
-            request.metadata.callRoute == .passed
-            ? [] : broker.servers.filter { $0.number != broker.serverNumber }
-        var passed = request
-        passed.metadata.replaceOrAddString(Self.answerTime, forKey: "grpc-timeout")
-        let relay = serviceContext.relay
-        return try await withThrowingTaskGroup(of: (UInt32, Response?).self) { [passed] group in
-            for server in others {
-                group.addTask {
-                    guard server.isConnected else { return (server.number, nil) }
-                    do {
-                        let response: ServerResponse<Response> = try await relay.pass(
-                            passed, context, in: scope, to: server)
-                        return (server.number, try response.message)
-                    } catch {
-                        // Callers learn which servers are missing.
-                        return (server.number, nil)
-                    }
-                }
-            }
-            var answers = [(broker.serverNumber, try await answer(request.message))]
-            var missing: [UInt32] = []
-            for try await (server, response) in group {
-                if let response {
-                    answers.append((server, response))
-                } else {
-                    missing.append(server)
-                }
-            }
-            return (answers.sorted { $0.0 < $1.0 }.map(\.1), missing.sorted())
         }
     }
 }

@@ -145,6 +145,8 @@ struct RightsTests {
             .cluster(.describe, Cordwood_V1_GetClusterStatusRequest())
         case "cordwood.v1.ClusterService/ListServers":
             .cluster(.describe, Cordwood_V1_ListServersRequest())
+        case "cordwood.v1.ClusterService/ListPendingPartitions":
+            .cluster(.describe, Cordwood_V1_ListPendingPartitionsRequest())
         case "cordwood.v1.ClusterService/ListClients":
             .cluster(.describe, Cordwood_V1_ListClientsRequest())
         case "cordwood.v1.ClusterService/SetServerMode":
