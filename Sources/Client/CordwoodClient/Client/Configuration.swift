@@ -10,6 +10,8 @@ extension CordwoodClient {
         /// client may do everything, and that server passes its calls on.
         ///
         /// One is enough to find all servers of a cluster. Others are of use when that one is down.
+        /// If a leader's advertised address does not answer, as behind a port forward, a server that
+        /// does answer forwards the calls.
         public var servers: [String]
         /// The first address.
         public var server: String {

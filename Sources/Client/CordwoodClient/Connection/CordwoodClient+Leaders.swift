@@ -14,6 +14,7 @@ extension CordwoodClient {
         at server: ServerConnection, _ outage: inout Outage
     ) async {
         if loss.isLoss { servers.noteLoss(of: server) }
+        servers.noteRefusal(loss, of: server)
         guard !servers.isSingle, loss.isLoss || loss.code == .notLeader else {
             return await outage.wait()
         }

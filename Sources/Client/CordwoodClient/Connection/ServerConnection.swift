@@ -12,6 +12,8 @@ final class ServerConnection: Sendable {
     typealias Transport = HTTP2ClientTransport.Posix
 
     let address: ServerAddress
+    /// Whether this is an additional connection, over which the server forwards calls to leaders.
+    let isForwarder: Bool
     let requestTimeout: Duration
     let connectTimeout: Duration
     let log: Cordwood_V1_LogService.Client<Transport>
@@ -32,12 +34,14 @@ final class ServerConnection: Sendable {
 
     init(
         _ address: ServerAddress, _ configuration: CordwoodClient.Configuration,
-        tls: TLSClient? = nil
+        tls: TLSClient? = nil, isForwarder: Bool = false
     ) throws(CordwoodError) {
         self.address = address
+        self.isForwarder = isForwarder
         requestTimeout = configuration.requestTimeout
         connectTimeout = configuration.connectTimeout
-        let interceptors = try Self.interceptors(address, configuration, isEncrypted: tls != nil)
+        let interceptors = try Self.interceptors(
+            address, configuration, isEncrypted: tls != nil, isDirect: !isForwarder)
         do {
             var config = Self.transportConfig()
             let tls = address.socket == nil ? tls : nil
@@ -75,6 +79,18 @@ final class ServerConnection: Sendable {
 
     /// Rejects new calls, and ends ``run()`` once the calls in progress are done.
     func close() { client.beginGracefulShutdown() }
+
+    /// Returns whether a server of a cluster answers at this address within a time.
+    func probe(within limit: Duration) async -> Bool {
+        do {
+            // An advertised loopback address may belong to an unrelated server on this machine.
+            return try await book.getServers(.init(), options: Self.options(timeout: limit))
+                .servers.count > 1
+        } catch {
+            // A refusal is an answer too.
+            return !self.error(error).isLoss
+        }
+    }
 
     /// Makes a unary call within the request timeout.
     func callOnce<Answer>(
@@ -191,13 +207,15 @@ final class ServerConnection: Sendable {
     }
 
     private static func interceptors(
-        _ address: ServerAddress, _ configuration: CordwoodClient.Configuration, isEncrypted: Bool
+        _ address: ServerAddress, _ configuration: CordwoodClient.Configuration, isEncrypted: Bool,
+        isDirect: Bool
     ) throws(CordwoodError) -> [any ClientInterceptor] {
         guard address.socket == nil else { return [] }
-        guard let credentials = configuration.credentials else { return [LeaderRoute()] }
+        let route = LeaderRoute(isDirect: isDirect)
+        guard let credentials = configuration.credentials else { return [route] }
         let password = try PasswordInterceptor(credentials, to: address, isEncrypted: isEncrypted)
         // Without TLS the password cannot follow a leader to another machine.
-        return isEncrypted ? [LeaderRoute(), password] : [password]
+        return isEncrypted ? [route, password] : [password]
     }
 
     private static func options(timeout: Duration?) -> CallOptions {
@@ -235,8 +253,10 @@ private final class TLSFailure: Sendable {
     func note(_ reason: String?) { state.withLock { $0 = reason } }
 }
 
-/// Tells servers that the client goes to leaders by itself, which saves a hop.
+/// Tells servers whether the client goes to leaders by itself, which saves a hop.
 private struct LeaderRoute: ClientInterceptor {
+    let isDirect: Bool
+
     func intercept<Input: Sendable, Output: Sendable>(
         request: StreamingClientRequest<Input>, context: ClientContext,
         next:
@@ -244,7 +264,7 @@ private struct LeaderRoute: ClientInterceptor {
             StreamingClientResponse<Output>
     ) async throws -> StreamingClientResponse<Output> {
         var request = request
-        request.metadata.addString(CallRoute.direct.rawValue, forKey: CallRoute.key)
+        if isDirect { request.metadata.addString(CallRoute.direct.rawValue, forKey: CallRoute.key) }
         // Servers list the software of their clients.
         request.metadata.addString("cordwood-swift", forKey: "user-agent")
         return try await next(request, context)

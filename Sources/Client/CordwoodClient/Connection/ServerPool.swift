@@ -11,6 +11,9 @@ internal import Synchronization
 /// The pool begins with the configured addresses and learns the other servers of the cluster from
 /// the first one that answers. With a single server, which is all that a server without a cluster
 /// has, every call goes there and fails with it.
+///
+/// A leader is probed before its first use. If its address does not answer, calls for its partitions
+/// go to a *forwarder*: a second connection to a server that does answer, and passes them on.
 final class ServerPool: Sendable {
     /// A partition whose leader takes a call.
     typealias PartitionKey = (topic: String, number: Int)
@@ -21,6 +24,8 @@ final class ServerPool: Sendable {
     private static let serversMax = 64
     /// Refusals in a row that are followed without a pause.
     private static let hopsMax = 2
+    /// The time for a leader to answer a probe, after which its calls are forwarded.
+    private static let probeMax = Duration.seconds(1)
 
     private struct State {
         /// The configured servers, then the others in the order in which they were learned.
@@ -29,6 +34,9 @@ final class ServerPool: Sendable {
         var current = 0
         /// The known leaders by topic and partition.
         var leaders: [String: [Int: ServerConnection]] = [:]
+        var reachability: [ObjectIdentifier: Reachability] = [:]
+        /// The forwarders, by the server that each is a second connection to.
+        var forwarders: [ObjectIdentifier: ServerConnection] = [:]
         /// The servers whose connections do not run yet.
         var idle: [ServerConnection]
         /// Whether to ask for the servers of the cluster.
@@ -36,6 +44,18 @@ final class ServerPool: Sendable {
         var hasAnswer = false
         var hasRun = false
         var isClosed = false
+
+        subscript(server: ServerConnection) -> Reachability {
+            get { reachability[ObjectIdentifier(server)] ?? Reachability() }
+            set { reachability[ObjectIdentifier(server)] = newValue }
+        }
+
+        /// The current server, or one that answers if that is not known of the current one.
+        var answering: ServerConnection {
+            let current = servers[current]
+            if self[current].isAnswering { return current }
+            return servers.first { self[$0].isAnswering } ?? current
+        }
 
         /// The next server in the list.
         func server(after server: ServerConnection) -> ServerConnection {
@@ -80,7 +100,8 @@ final class ServerPool: Sendable {
     /// Any server but this one, if there is another.
     func other(than server: ServerConnection) -> ServerConnection {
         state.withLock { state in
-            state.servers.filter { $0 !== server }.randomElement() ?? server
+            state.servers.filter { $0 !== server && !state[$0].isUnreachable }.randomElement()
+                ?? state.server(after: server)
         }
     }
 
@@ -123,7 +144,7 @@ final class ServerPool: Sendable {
     func close() {
         let servers = state.withLock { state in
             state.isClosed = true
-            return state.servers
+            return state.servers + state.forwarders.values
         }
         for server in servers { server.close() }
         bell.ring()
@@ -131,7 +152,7 @@ final class ServerPool: Sendable {
 
     /// Asks for the servers of the cluster.
     private func learnServers() async {
-        let server = state.withLock { $0.servers[$0.current] }
+        let server = state.withLock { $0.answering }
         do throws(CordwoodError) {
             let answer = try await server.call { options in
                 try await server.book.getServers(.init(), options: options)
@@ -173,14 +194,106 @@ final class ServerPool: Sendable {
         }
     }
 
+    // MARK: Forwarding
+
+    /// Probes the known leaders of partitions, unless it is known whether they can be reached.
+    func probeLeaders(of partitions: [Int], in topic: String) async {
+        let leaders = state.withLock { state in
+            let named = Set(
+                partitions.compactMap { state.leaders[topic]?[$0].map(ObjectIdentifier.init) })
+            return state.servers.filter { named.contains(ObjectIdentifier($0)) }
+        }
+        await withDiscardingTaskGroup { group in
+            for leader in leaders { group.addTask { await self.probe(leader) } }
+        }
+    }
+
+    private func probe(_ server: ServerConnection, within limit: Duration = probeMax) async {
+        let start = ContinuousClock.now
+        guard state.withLock({ $0[server].needsProbe(at: start) }) else { return }
+        let answers = await server.probe(within: min(limit, configuration.connectTimeout))
+        guard !Task.isCancelled else { return }
+        state.withLock { state in
+            if answers {
+                state[server].noteAnswer()
+            } else {
+                state[server].noteFailedProbe(from: start, to: .now)
+            }
+        }
+    }
+
+    /// The connection for a server's calls, after a probe if one is due.
+    private func reach(_ server: ServerConnection) async -> ServerConnection {
+        await probe(server)
+        return route(to: server)
+    }
+
+    /// The connection for a leader's calls: its own, or a forwarder.
+    private func route(to leader: ServerConnection) -> ServerConnection {
+        let (server, known) = state.withLock { state -> (ServerConnection?, ServerConnection?) in
+            guard state[leader].needsForwarding else { return (nil, leader) }
+            return (state.answering, state.forwarders[ObjectIdentifier(state.answering)])
+        }
+        // The same address and configuration have made a connection before, so this does not fail.
+        guard known == nil, let server,
+            let new = try? ServerConnection(
+                server.address, configuration, tls: tls, isForwarder: true)
+        else { return known ?? leader }
+        defer { bell.ring() }
+        return state.withLock { state in
+            if let known = state.forwarders[ObjectIdentifier(server)] { return known }
+            guard !state.isClosed else { return leader }
+            state.forwarders[ObjectIdentifier(server)] = new
+            state.idle.append(new)
+            return new
+        }
+    }
+
+    /// Notes a refusal. A server never names itself as the leader, so if it names the address that it
+    /// was called at, that address leads elsewhere from here.
+    func noteRefusal(_ error: CordwoodError, of server: ServerConnection) {
+        guard !server.isForwarder, let address = error.leaderAddress, !address.isEmpty,
+            connection(to: address) === server
+        else { return }
+        state.withLock { $0[server].isMisdirected = true }
+    }
+
+    /// The server for a call after a loss; `nil` if none is left.
+    ///
+    /// An advertised address that has never answered is probed, so that a call does not wait there
+    /// for its whole timeout.
+    private func nextServer(lossCount: inout Int) async -> ServerConnection? {
+        while lossCount < state.withLock({ $0.servers.count }) {
+            let (server, isTrusted) = state.withLock { state in
+                let server = state.servers[state.current]
+                let isConfigured = state.current < configuration.servers.count
+                return (server, isConfigured || state[server].hasAnswered)
+            }
+            if isTrusted { return server }
+            await probe(server, within: configuration.connectTimeout)
+            if !state.withLock({ $0[server].isUnreachable }) { return server }
+            noteLoss(of: server)
+            lossCount += 1
+        }
+        return nil
+    }
+
     // MARK: Leaders
 
-    /// Groups partitions by their leaders.
+    /// The connections for the partitions with a known leader.
+    private func routes(of partitions: [Int], in topic: String) -> [Int: ServerConnection] {
+        let leaders = state.withLock { $0.leaders[topic] } ?? [:]
+        var routes: [Int: ServerConnection] = [:]
+        for partition in partitions { routes[partition] = leaders[partition].map(route) }
+        return routes
+    }
+
+    /// Groups partitions by their leaders, after ``probeLeaders(of:in:)``.
     ///
     /// Partitions without a known leader are a group of their own, for any server: it names them.
     func byLeader(_ partitions: [Int], of topic: String) -> [Group] {
-        state.withLock { state in
-            let leaders = state.leaders[topic] ?? [:]
+        let leaders = routes(of: partitions, in: topic)
+        return state.withLock { state in
             var places: [ObjectIdentifier?: Int] = [:]
             var groups: [Group] = []
             for partition in partitions {
@@ -190,7 +303,7 @@ final class ServerPool: Sendable {
                 } else {
                     places[leader.map(ObjectIdentifier.init)] = groups.count
                     groups.append(
-                        (leader ?? state.servers[state.current], leader != nil, [partition]))
+                        (leader ?? state.answering, leader != nil, [partition]))
                 }
             }
             return groups
@@ -201,11 +314,7 @@ final class ServerPool: Sendable {
     func knowsLeader(
         of partitions: [Int], in topic: String, otherThan server: ServerConnection?
     ) -> Bool {
-        state.withLock { state in
-            partitions.contains { partition in
-                state.leaders[topic]?[partition].map { $0 !== server } ?? false
-            }
-        }
+        routes(of: partitions, in: topic).values.contains { $0 !== server }
     }
 
     /// Notes the leaders that a server named in the description of a topic.
@@ -220,6 +329,7 @@ final class ServerPool: Sendable {
     /// Notes that a server was lost: other calls go elsewhere.
     func noteLoss(of server: ServerConnection) {
         state.withLock { state in
+            state[server].noteLoss(at: .now)
             for topic in state.leaders.keys {
                 state.leaders[topic] = state.leaders[topic]?.filter { $0.value !== server }
             }
@@ -234,7 +344,8 @@ final class ServerPool: Sendable {
     /// Notes an answer: the first one makes the pool ask for the other servers.
     func noteAnswer(of server: ServerConnection, for partition: PartitionKey? = nil) {
         let isFirst = state.withLock { state -> Bool in
-            if let partition, state.servers.count > 1 {
+            state[server].noteAnswer()
+            if let partition, state.servers.count > 1, !server.isForwarder {
                 state.leaders[partition.topic, default: [:]][partition.number] = server
             }
             guard !state.hasAnswer else { return false }
@@ -285,12 +396,14 @@ final class ServerPool: Sendable {
         _ body: (ServerConnection) async throws(CordwoodError) -> Answer
     ) async throws(CordwoodError) -> Answer {
         let deadline = ContinuousClock.now + configuration.requestTimeout
-        var server = state.withLock { state in
-            partition.flatMap { state.leaders[$0.topic]?[$0.number] }
-                ?? state.servers[state.current]
+        var lossCount = 0
+        var server = await nextServer(lossCount: &lossCount) ?? first
+        if let partition,
+            let leader = state.withLock({ $0.leaders[partition.topic]?[partition.number] })
+        {
+            server = await reach(leader)
         }
         var hopCount = 0
-        var lossCount = 0
         while true {
             do throws(CordwoodError) {
                 let answer = try await body(server)
@@ -298,7 +411,8 @@ final class ServerPool: Sendable {
                 return answer
             } catch {
                 if let address = error.leaderAddress, .now < deadline {
-                    let leader = connection(to: address)
+                    noteRefusal(error, of: server)
+                    let leader = await follow(address, for: partition)
                     hopCount += 1
                     if leader == nil || leader === server || hopCount > Self.hopsMax {
                         var backoff = Backoff()
@@ -306,17 +420,35 @@ final class ServerPool: Sendable {
                         hopCount = 0
                     }
                     lossCount = 0
-                    server = leader ?? state.withLock { $0.server(after: server) }
+                    if let leader {
+                        server = leader
+                    } else {
+                        server = await reach(state.withLock { $0.server(after: server) })
+                    }
                     continue
                 }
                 guard error.isLoss else { throw error }
                 noteLoss(of: server)
+                if server.isForwarder, let partition {
+                    // The next call asks for the leader again.
+                    state.withLock { $0.leaders[partition.topic]?[partition.number] = nil }
+                }
                 lossCount += 1
                 guard error.isUnsent || mayRepeat && error.code != .deadlineExceeded,
-                    lossCount < state.withLock({ $0.servers.count })
+                    let next = await nextServer(lossCount: &lossCount)
                 else { throw error }
-                server = state.withLock { $0.servers[$0.current] }
+                server = next
             }
         }
+    }
+
+    /// The connection for the leader that a refusal names; `nil` if it names none that is usable.
+    private func follow(_ address: String, for partition: PartitionKey?) async -> ServerConnection?
+    {
+        guard let leader = connection(to: address) else { return nil }
+        if let partition {
+            state.withLock { $0.leaders[partition.topic, default: [:]][partition.number] = leader }
+        }
+        return await reach(leader)
     }
 }

@@ -31,7 +31,9 @@ final class ConsumerEngine: Sendable {
     func run() async {
         var positions = ReadPositions(bounds, follow: follow)
         while true {
-            let groups = client.servers.byLeader(positions.wanted.map(\.partition), of: topic)
+            let partitions = positions.wanted.map(\.partition)
+            await client.servers.probeLeaders(of: partitions, in: topic)
+            let groups = client.servers.byLeader(partitions, of: topic)
             let parts = groups.map { ReadProgress(positions.of($0.partitions)) }
             if let end = await read(zip(groups, parts).map { ($0.server, $1) }) {
                 return handoff.finish(end)
@@ -80,6 +82,7 @@ final class ConsumerEngine: Sendable {
                 metadata: ["topic": "\(topic)", "error": "\(loss)"])
             let partitions = progress.positions.wanted.map(\.partition)
             await client.recover(partitions, of: topic, from: loss, at: server, &outage)
+            await client.servers.probeLeaders(of: partitions, in: topic)
             let groups = client.servers.byLeader(partitions, of: topic)
             guard groups.count == 1, groups[0].server === server else { return nil }
         }

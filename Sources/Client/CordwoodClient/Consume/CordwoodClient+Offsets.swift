@@ -38,6 +38,7 @@ extension CordwoodClient {
         var outage = Outage()
         while true {
             let missing = partitions.filter { found[$0] == nil }
+            await servers.probeLeaders(of: missing, in: topic)
             guard let group = servers.byLeader(missing, of: topic).first else { break }
             do throws(CordwoodError) {
                 for offset in try await listOffsets(topic, group, at: position) {

@@ -76,6 +76,7 @@ extension CordwoodError {
     init(_ error: Cordwood_V1_Error) {
         let code = Code(text: error.code) ?? .unexpectedAnswer
         self.init(code, error.message, isRetryable: error.retryable)
+        if !error.leaderAddress.isEmpty { leaderAddress = error.leaderAddress }
     }
 
     /// Whether another server may do better: this one is gone, stopping or silent.

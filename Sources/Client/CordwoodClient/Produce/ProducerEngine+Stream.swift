@@ -50,6 +50,8 @@ extension ProducerEngine {
                 await lane.bell.wait()
                 continue
             }
+            await client.servers.probeLeaders(
+                of: state.withLock { $0.accumulator.partitions(in: lane.number) }, in: topic)
             guard let server = route(lane) else { return }
             let started = ContinuousClock.now
             let loss = await streamOnce(lane, server)
@@ -63,7 +65,7 @@ extension ProducerEngine {
             client.logger.info(
                 "lost the server, connecting again",
                 metadata: ["topic": "\(topic)", "error": "\(loss)"])
-            recoverInFlight(of: lane, from: loss)
+            recoverInFlight(of: lane, from: loss, at: server)
             let partitions = state.withLock { $0.accumulator.partitions(in: lane.number) }
             await client.recover(partitions, of: topic, from: loss, at: server, &outage)
         }
@@ -198,10 +200,13 @@ extension ProducerEngine {
     // MARK: - Losses
 
     /// Resends or fails the batches whose answer was lost, as the options say.
-    private func recoverInFlight(of lane: ProducerLane, from loss: CordwoodError) {
+    private func recoverInFlight(
+        of lane: ProducerLane, from loss: CordwoodError, at server: ServerConnection
+    ) {
         // A server that ends the stream itself has answered every batch that it accepted, and one
-        // that stored a numbered batch does not store it again.
-        let isCertain = loss.code == .shuttingDown || isIdempotent
+        // that stored a numbered batch does not store it again. A forwarder may have passed later
+        // batches to other leaders.
+        let isCertain = loss.code == .shuttingDown && !server.isForwarder || isIdempotent
         switch options.guarantee {
         case .atMostOnce where !isCertain:
             var error = loss
