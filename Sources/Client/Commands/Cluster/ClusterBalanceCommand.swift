@@ -2,27 +2,39 @@
 
 internal import ArgumentParser
 internal import CordwoodClient
+internal import Faults
 
 /// `cordwood cluster balance`.
 struct ClusterBalanceCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "balance", abstract: "Even out the replicas of the servers.",
-        usage: "cordwood cluster balance [--dry-run] [options]",
+        usage: "cordwood cluster balance [--dry-run | --wait] [options]",
         discussion: examples(
-            "cordwood cluster balance --dry-run", "cordwood cluster balance",
+            "cordwood cluster balance --dry-run", "cordwood cluster balance --wait",
             """
             Replicas move until the servers have even numbers of replicas, and then of bytes, as far as \
             racks and disks allow. Nothing moves if nothing would improve. At most 50 partitions move at a \
-            time.
+            time; --wait begins the next moves when these are finished.
             """))
 
     @Flag(help: "Print the moves and make none.")
     var dryRun = false
 
+    @Flag(help: "Wait until all replicas have moved.")
+    var wait = false
+
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
+    func check() throws(Fault) {
+        try waiting.check(isWaiting: wait)
+        guard wait, dryRun else { return }
+        throw Fault(.invalidUsage, "--dry-run moves nothing to wait for", hint: "Leave one out.")
+    }
+
     func perform(in session: Session) async throws {
+        guard !wait else { return try await balanceAll(in: session) }
         let (moves, begunCount) = try await connection.withClient(in: session) { client in
             try await client.balanceReplicas(dryRun: dryRun)
         }
@@ -32,6 +44,34 @@ struct ClusterBalanceCommand: Verb {
                 Listing(shown.map(Self.fields)).text(as: output.format))
         }
         session.console.say(Self.summary(of: moves, begunCount: dryRun ? nil : begunCount))
+    }
+
+    /// Begins moves and waits for them, until all have begun or their number no longer falls.
+    private func balanceAll(in session: Session) async throws {
+        let balance = ClusterWait(session: session, options: waiting, outageMax: connection.timeout)
+        var made: [ReplicaMove] = []
+        var leftCount = Int.max
+        try await connection.withClient(in: session) { client in
+            while leftCount > 0 {
+                let (moves, begunCount) = try await client.balanceReplicas()
+                let begun = Array(moves.prefix(begunCount))
+                session.console.say(Self.summary(of: begun, begunCount: begun.count))
+                guard !begun.isEmpty else { return }
+                try await balance.awaitMoves(of: begun.map { ($0.topic, $0.partition) }, client)
+                made += begun
+                guard moves.count - begun.count < leftCount else {
+                    throw balance.failure(
+                        "\(moves.count - begun.count) replicas are still to move",
+                        .init(
+                            reason: "the servers change faster than the moves even them out",
+                            remedy: "Run the command again."))
+                }
+                leftCount = moves.count - begun.count
+            }
+        }
+        guard !made.isEmpty || output.format != .table else { return }
+        try await session.output.write(Listing(made.map(Self.fields)).text(as: output.format))
+        if !made.isEmpty { session.console.say("moved \(HumanText.noun(made.count, "replica"))") }
     }
 
     private static func fields(of move: ReplicaMove) -> [Listing.Field] {

@@ -11,9 +11,9 @@ struct ClusterMaintenanceCommand: Verb {
 
     static let configuration = CommandConfiguration(
         commandName: "maintenance", abstract: "Prepare a server for a stop, or end that.",
-        usage: "cordwood cluster maintenance SERVER on|off [options]",
+        usage: "cordwood cluster maintenance SERVER on|off [--wait] [options]",
         discussion: examples(
-            "cordwood cluster maintenance two on", "cordwood cluster maintenance 2 off",
+            "cordwood cluster maintenance two on --wait", "cordwood cluster maintenance 2 off",
             """
             SERVER is a number or name of cordwood cluster servers. While it is in maintenance, a server \
             leads no partitions, gets no new replicas and keeps those that it has. It is refused if a \
@@ -26,11 +26,28 @@ struct ClusterMaintenanceCommand: Verb {
     @Argument(help: "on or off.")
     var state: Switch
 
+    @Flag(help: "With on: wait until the server leads no partitions.")
+    var wait = false
+
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var connection: ClientOptions
+
+    func check() throws(Fault) { try waiting.check(isWaiting: wait) }
 
     func perform(in session: Session) async throws {
         let number = try await connection.withClient(in: session) { client in
-            try await client.setMode(state == .on ? .maintenance : .open, of: server)
+            let number = try await client.setMode(state == .on ? .maintenance : .open, of: server)
+            guard wait, state == .on else { return number }
+            let handover = ClusterWait(
+                session: session, options: waiting, outageMax: connection.timeout)
+            try await handover.run {
+                let count = try await handover.server(number, in: .maintenance, client)?.leaderCount
+                guard let count, count > 0 else { return nil }
+                return RemainingWork(
+                    "server \(number) leads \(HumanText.noun(count, "partition"))", count: count,
+                    partitions: [], in: try await client.clusterStatus())
+            }
+            return number
         }
         session.console.say(
             state == .on ? "server \(number) is in maintenance" : "server \(number) is in use")
@@ -46,7 +63,8 @@ struct ClusterDrainCommand: Verb {
             "cordwood cluster drain two --wait", "cordwood cluster drain 2",
             """
             This works as well for a server whose machine is lost. cordwood cluster maintenance SERVER \
-            off takes a server back into use.
+            off takes a server back into use. --wait shows the bytes that are left, and exits with \
+            status 6 and the reason if the replicas cannot move.
             """))
 
     @Argument(help: "The server's number or name.")
@@ -55,28 +73,35 @@ struct ClusterDrainCommand: Verb {
     @Flag(help: "Wait until the server has no replicas.")
     var wait = false
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var connection: ClientOptions
 
-    /// The pause between two questions of `--wait`.
-    private static let pause = Duration.milliseconds(500)
+    func check() throws(Fault) { try waiting.check(isWaiting: wait) }
 
     func perform(in session: Session) async throws {
         try await connection.withClient(in: session) { client in
             let number = try await client.setMode(.draining, of: server)
-            var known: Int?
-            while let count = try await client.listServers().first(where: { $0.number == number })?
-                .replicaCount, count > 0
-            {
-                if count != known {
-                    session.console.say(
-                        "server \(number) has \(HumanText.noun(count, "replica")) to move")
-                }
-                known = count
-                guard wait else { return }
-                // Servers do not announce the end of a move, so the command asks again.
-                try await Task.sleep(for: Self.pause)
+            func summary(_ count: Int) -> String {
+                "server \(number) has "
+                    + (count > 0 ? "\(HumanText.noun(count, "replica")) to move" : "no replicas")
             }
-            session.console.say("server \(number) has no replicas")
+            guard wait else {
+                let found = try await client.listServers().first { $0.number == number }
+                return session.console.say(summary(found?.replicaCount ?? 0))
+            }
+            let drain = ClusterWait(
+                session: session, options: waiting, outageMax: connection.timeout)
+            try await drain.run {
+                let count = try await drain.server(number, in: .draining, client)?.replicaCount
+                guard let count, count > 0 else { return nil }
+                let partitions = try await client.listPendingPartitions()?.filter {
+                    ($0.servers + $0.leavingServers).contains(number)
+                }
+                return RemainingWork(
+                    summary(count), count: count, partitions: partitions, from: number,
+                    in: try await client.clusterStatus())
+            }
+            session.console.say(summary(0))
         }
     }
 }
@@ -131,7 +156,7 @@ struct ClusterRemoveCommand: Verb {
 struct ClusterMoveCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "move", abstract: "Move a partition to other servers.",
-        usage: "cordwood cluster move TOPIC PARTITION --to SERVERS [options]",
+        usage: "cordwood cluster move TOPIC PARTITION --to SERVERS [--wait] [options]",
         discussion: examples(
             "cordwood cluster move orders 0 --to 2,3,4",
             "cordwood cluster move orders 1 --to two,one,four",
@@ -152,15 +177,37 @@ struct ClusterMoveCommand: Verb {
             "The servers by number or name, separated by commas.", valueName: "servers"))
     var to: String
 
+    @Flag(help: "Wait until the partition has moved.")
+    var wait = false
+
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var connection: ClientOptions
 
+    func check() throws(Fault) { try waiting.check(isWaiting: wait) }
+
     func perform(in session: Session) async throws {
-        let servers = try await connection.withClient(in: session) { client in
-            try await client.movePartition(
+        try await connection.withClient(in: session) { client in
+            let servers = try await client.movePartition(
                 topic, partition: partition,
                 to: to.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
+            let name = "\(topic)-\(partition)"
+            session.console.say("\(name) moves to \(Self.list(servers))")
+            guard wait else { return }
+            let move = ClusterWait(
+                session: session, options: waiting, outageMax: connection.timeout)
+            try await move.awaitMoves(of: [(topic, partition)], client) { found in
+                guard Set(found.servers) != Set(servers) else { return }
+                throw move.failure(
+                    "\(name) moves to \(Self.list(found.servers)) instead",
+                    .init(
+                        reason: "another command or the controller has replaced the move",
+                        remedy: "cordwood cluster status"))
+            }
+            session.console.say("\(name) has moved")
         }
-        let places = servers.map(String.init).joined(separator: ", ")
-        session.console.say("\(topic)-\(partition) moves to \(places)")
+    }
+
+    private static func list(_ servers: [Int]) -> String {
+        servers.map(String.init).joined(separator: ", ")
     }
 }

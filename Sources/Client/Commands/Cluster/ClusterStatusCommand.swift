@@ -3,6 +3,7 @@
 internal import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
+internal import Faults
 
 /// `cordwood cluster status`.
 struct ClusterStatusCommand: Verb {
@@ -14,7 +15,8 @@ struct ClusterStatusCommand: Verb {
             """
             Exits with status 0 if the cluster is healthy, even with warnings, and with status 6 \
             otherwise. With --wait it exits with status 0 as soon as the next server can be \
-            restarted, and fails if no server answers for as long as --timeout says.
+            restarted. It fails if no server answers for as long as --timeout says, or if nothing \
+            improves for as long as --stall-timeout says.
             """))
 
     @Flag(
@@ -23,11 +25,11 @@ struct ClusterStatusCommand: Verb {
             """)
     var wait = false
 
+    @OptionGroup var waiting: WaitOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
-    /// The pause between two questions of `--wait`.
-    private static let pause = Duration.milliseconds(500)
+    func check() throws(Fault) { try waiting.check(isWaiting: wait) }
 
     func perform(in session: Session) async throws {
         let status = try await connection.withClient(in: session) { client in
@@ -43,27 +45,25 @@ struct ClusterStatusCommand: Verb {
     private func waitForRestart(
         _ client: CordwoodClient, _ session: Session
     ) async throws -> ClusterStatus {
-        var lastAnswer = ContinuousClock.now
-        var known: String?
-        while true {
-            let obstacle: String
-            do throws(CordwoodError) {
-                let status = try await client.clusterStatus()
-                if status.allowsRestart { return status }
-                lastAnswer = .now
-                obstacle = status.problems.first?.message ?? "servers are still connecting"
-            } catch {
-                guard error.isRetryable, .now - lastAnswer < connection.timeout else { throw error }
-                // The servers that are named may be those that restart.
-                obstacle = "no server answers"
+        var result: ClusterStatus?
+        let restart = ClusterWait(session: session, options: waiting, outageMax: connection.timeout)
+        try await restart.run {
+            let status = try await client.clusterStatus()
+            guard !status.allowsRestart else {
+                result = status
+                return nil
             }
-            if obstacle != known {
-                session.console.say("waiting: \(Listing.printable(obstacle))")
-            }
-            known = obstacle
-            // Servers do not announce their health, so the command asks again.
-            try await Task.sleep(for: Self.pause)
+            let down = status.problems.count { $0.kind == "server-down" }
+            var work = RemainingWork(
+                "waiting: \(status.problems.first?.message ?? "servers are still connecting")",
+                count: status.underReplicatedCount + status.leaderlessCount + down,
+                partitions: try await client.listPendingPartitions(), in: status)
+            // This wait is for servers that are being restarted, however many they are.
+            work.isBlocked = false
+            return work
         }
+        guard let result else { preconditionFailure("the wait has ended without a status") }
+        return result
     }
 }
 
