@@ -70,6 +70,9 @@ struct TopicCreateCommand: Verb {
         case .json, .jsonl:
             try await session.output.write(TopicRow(created).json.text + "\n")
         }
+        if let warning = ReplicaWarning.text(for: TopicSettingText.values(set), of: topic) {
+            session.console.say(warning)
+        }
     }
 }
 

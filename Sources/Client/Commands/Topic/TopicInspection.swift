@@ -90,6 +90,9 @@ struct TopicConfigCommand: Verb {
                 topic, set: TopicSettingText.values(set), reset: reset)
         }
         try await session.output.write(Self.listing(of: found).text(as: output.format))
+        if let warning = ReplicaWarning.text(for: TopicSettingText.values(set), of: topic) {
+            session.console.say(warning)
+        }
     }
 
     /// The settings of a topic with their sources.
