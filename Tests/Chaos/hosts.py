@@ -219,9 +219,15 @@ class Cluster:
         deadline = time.monotonic() + SECONDS
         while found := self.lagging():
             assert time.monotonic() < deadline, f"not in sync after {SECONDS} s: {'; '.join(found)}"
+            ended = self.ended()
+            assert not ended, "\n".join(ended)
             # A server whose disk is lost lags until it is drained.
             self.remove_drained()
             time.sleep(0.05)
+
+    def ended(self):
+        """A violation for each server that has ended by itself."""
+        return [violation for host in self.hosts.values() for violation in host.say_if_ended()]
 
     def lagging(self):
         """The partitions without a leader, or with replicas that lack records."""

@@ -73,8 +73,7 @@ class Run:
                 self.cluster.wait_until_in_sync()
             else:
                 time.sleep(fault.pause)
-            for host in self.cluster.hosts.values():
-                self.violations += host.say_if_ended()
+            self.violations += self.cluster.ended()
 
     def found(self):
         return [*self.workload.found(), *self.violations]
@@ -152,7 +151,9 @@ def main():
             run.disturb(faults.plan(arguments.seed, arguments.minutes, arguments.kinds),
                         arguments.minutes * 60)
             run.finish()
-            run.stop()
+            # After a violation the servers are still needed, for their status.
+            if not run.found():
+                run.stop()
         except (AssertionError, OSError, KafkaException) as error:
             run.violations.append(str(error))
         violations = run.found()
