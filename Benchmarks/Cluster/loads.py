@@ -149,7 +149,7 @@ class Probe(Load):
         super().__init__(cluster, topic)
 
     def run(self):
-        with grpc.insecure_channel(self.server.grpc) as channel:
+        with grpc.insecure_channel(self.server.address) as channel:
             client = Client(channel)
             for sent in self.values():
                 while not self.stopped.is_set():
@@ -175,7 +175,7 @@ class Cordwood(Load):
     tells = False
 
     def run(self):
-        program = next(iter(self.cluster.servers.values())).program
+        program = next(iter(self.cluster.servers.values())).binary
         client = subprocess.Popen(
             [program, "produce", self.topic, "-p", "0", "--server", self.cluster.grpc],
             stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
