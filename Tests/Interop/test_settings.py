@@ -112,6 +112,17 @@ def test_a_check_lists_all_faults(binary, valid, tmp_path):
     assert len(json.loads(run(binary, "config", "check", "-o", "json", settings=valid).stdout)) == 3
 
 
+def test_a_check_warns_of_mistakes_that_do_not_stop_a_start(binary, valid, tmp_path):
+    valid |= {
+        "data_dir": tmp_path / "${NAME}",
+        "telemetry.otlp.protocol": "http/protobuf",
+        "telemetry.otlp.ca": tmp_path / "missing",
+    }
+    checked = run(binary, "config", "check", settings=valid)
+    assert checked.returncode == 0
+    assert "not expanded" in checked.stderr and "telemetry.otlp.ca: cannot read" in checked.stderr
+
+
 def test_a_check_changes_nothing(binary, valid, tmp_path):
     new_key(tmp_path / "key")
     valid |= {"gossip.keys.file": tmp_path / "key", "gossip.keyring": tmp_path / "data" / "ring"}

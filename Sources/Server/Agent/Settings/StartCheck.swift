@@ -43,6 +43,11 @@ public struct StartCheck: Sendable {
     private init(_ settings: Settings, _ inputs: NodeInputs) {
         faults = inputs.faults
         checkDataDirectory(settings)
+        // Over HTTP, the file is first read when spans are sent.
+        let (telemetry, path) = (settings.telemetry, settings.telemetry.authorities)
+        if telemetry.protocol == .http, !path.isEmpty, access(path, R_OK) != 0 {
+            warnings.append("telemetry.otlp.ca: cannot read \(path); spans would be lost")
+        }
         // The faults of both are listed already.
         guard var addresses = try? inputs.addresses.get() else { return }
         if let plan = try? inputs.gossip.get() {
