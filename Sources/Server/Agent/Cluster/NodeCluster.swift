@@ -111,9 +111,7 @@ final class NodeCluster: Sendable {
     func listen(
         for broker: Broker, members: ServerRegistry, address: (Int) -> String?
     ) async throws(Fault) -> Int {
-        guard !broker.clusterState.hasRemoved(membership.server) else {
-            throw PeerGate.dismissal(because: PeerJudge.removal(of: membership.server).reason)
-        }
+        guard !broker.clusterState.hasRemoved(membership.server) else { throw removal }
         gate.setBroker(broker)
         let port = try await network.start()
         var identity = gate.identity
@@ -190,6 +188,20 @@ final class NodeCluster: Sendable {
 
     /// Runs a task that is cancelled when the node ends.
     func add(_ task: Task<Void, Never>) { tasks.withLock { $0.append(task) } }
+
+    /// Has the cluster record this server's start, as soon as it has a controller.
+    func record(_ start: ServerStart, by broker: Broker) async throws(Fault) {
+        do throws(Fault) {
+            try await insist { () throws(Fault) in try await broker.join(start) }
+        } catch  where error.code == .memberNotFound {
+            // The others accept a removed server for a few seconds, and earlier releases for ever.
+            throw removal
+        }
+    }
+
+    private var removal: Fault {
+        PeerGate.dismissal(because: PeerJudge.removal(of: membership.server).reason)
+    }
 
     /// Repeats a change of the cluster until it has a controller that commits it.
     func insist(_ change: () async throws(Fault) -> Void) async throws(Fault) {

@@ -24,7 +24,7 @@ extension Node {
             ? max(settings.foundingServers, settings.expectedServers) : settings.foundingServers
         if isNew {
             do throws(Fault) {
-                try await cluster.insist { () throws(Fault) in try await broker.join(start) }
+                try await cluster.record(start, by: broker)
                 parts.gate.open()
                 if foundingServers == 1 { try await createBookTopic(settings) }
             } catch {
@@ -40,9 +40,7 @@ extension Node {
             Task {
                 do throws(Fault) {
                     if !isNew {
-                        try await cluster.insist { () throws(Fault) in
-                            try await broker.join(start)
-                        }
+                        try await cluster.record(start, by: broker)
                         parts.gate.open()
                     }
                 } catch {
