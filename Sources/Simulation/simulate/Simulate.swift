@@ -6,12 +6,12 @@ import ArgumentParser
 @main
 struct Simulate: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run logs, groups, clusters and gossip from seeds, and check each step.",
+        abstract: "Run logs, groups, clusters, servers and gossip from seeds, and check each step.",
         discussion: """
             Without a subcommand: histories of a log on a failing disk and of consumer groups.
 
             Equal seeds give equal runs, in any process: a failure prints the command that repeats it.
             """,
-        subcommands: [Histories.self, Cluster.self, Gossip.self, Trace.self],
+        subcommands: [Histories.self, Cluster.self, Servers.self, Gossip.self, Trace.self],
         defaultSubcommand: Histories.self)
 }

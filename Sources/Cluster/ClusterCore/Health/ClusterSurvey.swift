@@ -52,10 +52,12 @@ public struct ClusterSurvey: Sendable, Equatable {
         judgeModes(&health)
         judgeReplicaCounts(&health)
         judgeNewcomers(&health)
+        MembershipReview(of: self).judge(&health)
         judgeClocks(&health)
         judgeRuleFiles(&health)
         judgeClientPorts(&health)
         health.problems += TopicSettingsReview(of: self).problems
+        health.problems += ServerSettingsReview(of: self).problems
         health.problems =
             health.problems.filter { !$0.isWarning } + health.problems.filter(\.isWarning)
         return health

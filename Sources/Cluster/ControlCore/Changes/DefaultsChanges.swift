@@ -13,8 +13,10 @@ package final class DefaultsChanges {
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
+    private let gate: FeatureGate
 
-    init(_ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog) {
+    init(_ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog, _ gate: FeatureGate) {
+        self.gate = gate
         self.context = context
         self.proposals = proposals
         self.metadata = metadata
@@ -31,6 +33,8 @@ package final class DefaultsChanges {
                 .invalidSetting, "a standalone server takes its topic defaults from its settings",
                 hint: "Change topics.default.* there, and restart the server.")
         }
+        let changes = TopicSettingDefinition.normalized(changes)
+        try gate.require(changes)
         let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
         // Validates names and values, which also bounds their size.

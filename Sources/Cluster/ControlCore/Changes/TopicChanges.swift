@@ -38,6 +38,7 @@ package final class TopicChanges {
         try ClusterState.Topic.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkLimits(of: overrides)
+        try gate.require(overrides, validateOnly: validateOnly)
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
             try state.checkIsNew(name)
             let id = TopicID(high: context.random.next(), low: context.random.next())
@@ -105,7 +106,10 @@ package final class TopicChanges {
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
+        // Servers of every release parse the plain form.
+        let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)
+        try gate.require(changes, validateOnly: validateOnly)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             var topic = try changeable(name)
             let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))

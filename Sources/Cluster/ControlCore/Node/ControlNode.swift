@@ -68,7 +68,7 @@ package final class ControlNode {
         proposals = Proposals(context, metadata, peers)
         reconciler = ReplicaReconciler(context)
         topics = TopicChanges(context, proposals, gate)
-        defaults = DefaultsChanges(context, proposals, metadata)
+        defaults = DefaultsChanges(context, proposals, metadata, gate)
         servers = ServerChanges(context, proposals)
         leaders = LeaderChanges(context)
         controller = Controller(context, proposals, metadata, peers, defaults)

@@ -21,7 +21,7 @@ final class FeatureGate {
     }
 
     /// The highest level that features may require: the cluster's, or any without a cluster.
-    var level: UInt16 {
+    private var level: UInt16 {
         context.settings.layout.hasPeers
             ? context.state.featureLevel
             : min(ClusterState.knownLevel, max(marked, context.settings.featureLevelMax))
@@ -38,6 +38,13 @@ final class FeatureGate {
                 .error, "the feature level cannot be recorded in store.id; trying again each second",
                 ["error": "\(error)"])
         }
+    }
+
+    /// Throws if a setting needs a higher level, and marks the directory with that of the settings.
+    func require(_ settings: [TopicOverride], validateOnly: Bool = false) throws(Fault) {
+        try TopicSettingDefinition.check(settings, featureLevel: level)
+        let levels = settings.compactMap { TopicSettingDefinition.named($0.name)?.featureLevel }
+        if !validateOnly { try mark(levels.max() ?? 0) }
     }
 
     /// Marks the directory before a format is used; a standalone server does so only then.

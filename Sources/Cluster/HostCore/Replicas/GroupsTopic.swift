@@ -8,7 +8,7 @@ package import ClusterCore
 package enum GroupsTopic {
     package static let name = TopicName.internalPrefix + "groups"
     /// The topic's id, the same in every cluster.
-    package static let id = TopicID(high: 0x636f_7264_6772_7073, low: 1)
+    package static let id = TopicID.groupLog
     /// The number of partitions, which never changes: it decides where each group is.
     package static let partitionCount = 8
     /// Limit of a batch of facts, in bytes; the facts of one request form one batch.

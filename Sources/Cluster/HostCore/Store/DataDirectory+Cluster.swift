@@ -7,11 +7,12 @@ package import Faults
 
 // The files that record a store's place in its cluster.
 extension DataDirectory {
+    static let membershipName = "cluster.id"
     private static let (promiseHead, lostHead) = ("cordwood-promise-1", "cordwood-lost-1")
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
-    private func write(_ lines: [String], to name: String) throws(Fault) {
+    func write(_ lines: [String], to name: String) throws(Fault) {
         do throws(FileError) {
             try file(name).write(lines)
         } catch {
@@ -21,12 +22,12 @@ extension DataDirectory {
 
     /// Reads `cluster.id`.
     package func readMembership() throws(Fault) -> StoreMembership? {
-        try file("cluster.id").read { StoreMembership($0) }
+        try file(Self.membershipName).read { StoreMembership($0) }
     }
 
     /// Replaces `cluster.id`.
     package func write(_ membership: StoreMembership) throws(Fault) {
-        try write(membership.lines, to: "cluster.id")
+        try write(membership.lines, to: Self.membershipName)
     }
 
     /// Reads `cluster.promise`: the head, and the store whose cluster this one joins.

@@ -25,6 +25,11 @@ package struct DataDirectory: Sendable {
     package let fileSystem: any FileSystem
     package let storeID: StoreID
 
+    /// The folder with the consumer groups of a standalone server.
+    package static let groupsName = "groups"
+    /// The file with the times at which records arrived.
+    package static let arrivalsName = "arrivals"
+
     package var metadata: String { path + "/meta" }
 
     package func path(of folder: ReplicaFolder) -> String { path + "/partitions/\(folder.name)" }

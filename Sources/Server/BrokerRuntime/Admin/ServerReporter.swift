@@ -115,6 +115,8 @@ final class ServerReporter: Sendable {
             plaintext: settings.plaintext, key: access.ownKey ?? [], ruleFiles: access.ruleFiles,
             clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
+        report.sharedSettings = settings.sharedSettings.values
+        report.copies = queries.peers.link.refusedCopies
         return report
     }
 

@@ -35,6 +35,9 @@ struct GroupDirectory: Sendable {
             backlog: { partition, offset throws(Fault) in
                 try await queries.backlog(of: partition, from: offset)
             },
+            describe: { await queries.describe($0) },
+            // The only error is the lack of a leader.
+            hasLeader: { (try? queries.leader(of: $0)) != nil },
             catchUp: { () throws(Fault) in try await control.request { $0.proposals.catchUp(then: $1) } },
             clocks: { view.read { $0.clocks } },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },

@@ -25,6 +25,7 @@ public final class ServerStore: Sendable {
         lock = try DataDirectory.lock(path, on: fileSystem)
         directory = try DataDirectory(
             path, on: fileSystem, newID: StoreID(rawValue: .random(in: 1 ... .max)))
+        try UnusedStore(directory).finishReset()
         state = Mutex(try directory.readMembership())
         promised = Mutex(try directory.readPromise())
     }
@@ -35,7 +36,7 @@ public final class ServerStore: Sendable {
     /// The cluster that the store belongs to; `nil` before it has founded or joined one.
     public var membership: StoreMembership? { state.withLock { $0 } }
 
-    /// Whether the store has topics of its own, so that it founds a cluster and joins none.
+    /// Whether the store has topics of its own, so that it joins no cluster before ``reset()``.
     public var hasTopics: Bool {
         get throws(Fault) {
             do throws(FileError) {
@@ -44,6 +45,24 @@ public final class ServerStore: Sendable {
                 throw Fault(error)
             }
         }
+    }
+
+    /// Whether the store never held a record, a topic of a user, a setting, a user, a rule or an
+    /// offset of a group, and never was in a cluster with another server.
+    ///
+    /// Reads the logs, which blocks; the broker must not be open.
+    ///
+    /// - Parameter bookTopic: The topic that the server creates by itself.
+    public func isUnused(bookTopic: String) -> Bool {
+        guard promise == nil, membership.map({ $0.cluster == id }) ?? true else { return false }
+        return UnusedStore(directory).isUnused(by: id, bookTopic: bookTopic)
+    }
+
+    /// Makes a new store of one that ``isUnused(bookTopic:)``; it keeps its id.
+    public func reset() throws(Fault) {
+        try UnusedStore(directory).beginReset()
+        state.withLock { $0 = nil }
+        try UnusedStore(directory).finishReset()
     }
 
     /// The store whose cluster this one has promised to join, if it has.

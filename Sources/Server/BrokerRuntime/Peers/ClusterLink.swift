@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import ClusterCore
 public import ControlCore
 public import Faults
 public import Replication
@@ -13,6 +14,8 @@ public protocol ClusterLink: Sendable {
     /// Sets the servers to be connected to, and the highest number that the cluster has given: other
     /// servers up to it were removed, and those above it are newer than this server's state.
     func setPeers(_ peers: [PeerServer], lastServer: UInt32)
+    /// The copies of members that were refused lately.
+    var refusedCopies: [ServerReport.Refusal] { get }
     /// Sets the servers to be refused, since they were given up as lost for good.
     func refuse(_ lost: Set<UInt32>)
     /// Sends a message between replicas; drops it if its server cannot be reached.
@@ -29,6 +32,7 @@ public protocol ClusterLink: Sendable {
 
 extension ClusterLink {
     public func setPeers(_ peers: [PeerServer], lastServer: UInt32) { setPeers(peers) }
+    public var refusedCopies: [ServerReport.Refusal] { [] }
     public func refuse(_ lost: Set<UInt32>) {}
     public func waitingSize(for server: UInt32) -> Int { 0 }
 }

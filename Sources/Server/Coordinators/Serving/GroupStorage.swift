@@ -34,7 +34,7 @@ struct GroupStorage: Sendable {
     let place: Place
 
     /// The folder of a standalone server.
-    static let folder = "groups"
+    static let folder = DataDirectory.groupsName
     /// Identifies the folder's log in its frames: "cordgrps" in ASCII.
     private static let logGroup: UInt64 = 0x636f_7264_6772_7073
 

@@ -20,6 +20,10 @@ package struct TopicSource: Sendable {
     let find: @Sendable (OffsetQuery, Partition) async throws(Fault) -> FoundOffset
     /// Measures the records from an offset on at the partition's leader.
     let backlog: @Sendable (Partition, Offset) async throws(Fault) -> Backlog
+    /// Describes partitions as their leaders see them, with one request to each leader.
+    let describe: @Sendable ([Partition]) async -> [PartitionDescription]
+    /// Whether a partition has a leader at the moment.
+    let hasLeader: @Sendable (Partition) -> Bool
     /// Returns once ``topics`` reflects every change that was acknowledged before the call.
     ///
     /// Offsets of topics that are missing afterwards are deleted.
@@ -38,6 +42,8 @@ package struct TopicSource: Sendable {
         partition: @escaping @Sendable (TopicID, Int) throws(Fault) -> Partition,
         find: @escaping @Sendable (OffsetQuery, Partition) async throws(Fault) -> FoundOffset,
         backlog: @escaping @Sendable (Partition, Offset) async throws(Fault) -> Backlog,
+        describe: @escaping @Sendable ([Partition]) async -> [PartitionDescription],
+        hasLeader: @escaping @Sendable (Partition) -> Bool,
         catchUp: @escaping @Sendable () async throws(Fault) -> Void,
         clocks: @escaping @Sendable () -> PeerClocks,
         groupsLedBy: @escaping @Sendable (UInt32) -> Set<GroupID>,
@@ -48,6 +54,8 @@ package struct TopicSource: Sendable {
         self.partition = partition
         self.find = find
         self.backlog = backlog
+        self.describe = describe
+        self.hasLeader = hasLeader
         self.catchUp = catchUp
         self.clocks = clocks
         self.groupsLedBy = groupsLedBy

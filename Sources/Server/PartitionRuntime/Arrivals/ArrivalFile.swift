@@ -19,7 +19,7 @@ internal import Replication
 /// Times are those of the wall clock. The file only serves figures: it is not synced, and a file that
 /// is missing or damaged is no error.
 enum ArrivalFile {
-    static let name = "arrivals"
+    static let name = DataDirectory.arrivalsName
     private static let newName = "arrivals.new"
     private static let magicValue: UInt32 = 0x4357_4154
     private static let versionValue: UInt32 = 1

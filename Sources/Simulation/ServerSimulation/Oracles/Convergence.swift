@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import GroupCore
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Compares the servers with the committed state, after the faults have ended.
+struct Convergence {
+    /// A difference that time may still remove.
+    struct Difference: Error {
+        var text: String
+    }
+
+    private let world: World
+    private let state: ClusterState
+    private let processes: [ServerProcess]
+
+    init(_ world: World) {
+        self.world = world
+        state = world.history.state
+        processes = world.running
+    }
+
+    private func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(Difference) {
+        if !holds { throw Difference(text: text()) }
+    }
+
+    private var partitions: [(group: GroupID, topic: ClusterState.Topic, placement: Placement)] {
+        state.topics.flatMap { topic in
+            topic.placements.enumerated().map {
+                (GroupID(topic: topic.id, partition: $0), topic, $1)
+            }
+        }
+    }
+
+    private func replicas(of group: GroupID) -> [Replica] {
+        processes.compactMap { $0.shard.host?.node.replica(of: group) }
+    }
+
+    // MARK: Coming to rest
+
+    /// Throws the first difference.
+    func checkRest() throws(Difference) {
+        try checkServers()
+        let voters = try leader(of: .metadata, "the metadata log").raft.configuration.voters
+        try checkVoters(voters.map(\.server), of: "the metadata log", most: 5)
+        for (group, topic, placement) in partitions {
+            let name = "\(topic.name)-\(group.partition)"
+            try expect(placement.isSettled, "the move of \(name) does not end: \(placement)")
+            let members = try leader(of: group, name).raft.configuration
+            try expect(
+                members.voters.map(\.server).sorted() == placement.wanted.voters.sorted()
+                    && members.learners.map(\.server).sorted()
+                        == placement.wanted.learners.sorted(),
+                "\(name) has the members \(members), not \(placement.wanted)")
+            try checkVoters(placement.wanted.voters, of: name, topic)
+        }
+        for process in processes {
+            try checkReplicas(of: process)
+            try expect(
+                process.control.openCount == 0, "\(process.name) does not reply to a request")
+        }
+        // A standalone server confirms deletions only before a snapshot.
+        try expect(state.clusterID == nil || state.deletions.isEmpty, "a deletion is not confirmed")
+        for log in groupLogs {
+            try expect(
+                processes.contains { $0.coordinators.core(of: log) != nil },
+                "partition \(log.partition) of the groups has no coordinator")
+        }
+    }
+
+    private var groupLogs: [GroupID] {
+        state.clusterID == nil
+            ? [.consumerGroups]
+            : (0..<GroupsTopic.partitionCount).map { GroupID(topic: GroupsTopic.id, partition: $0) }
+    }
+
+    private func checkServers() throws(Difference) {
+        for machine in world.machines where machine.isWanted {
+            try expect(
+                machine.process?.isReady == true, "the server on \(machine.name) is not ready")
+        }
+        for process in processes {
+            try expect(
+                process.control.node?.view.state == state, "\(process.name) lacks committed events")
+        }
+        guard processes.contains(where: \.hasPeers) else { return }
+        try expect(
+            state.servers.map(\.number) == processes.map(\.number).sorted(),
+            "the members are \(state.servers.map(\.number)), and \(processes.map(\.number)) run")
+        try expect(state.servers.allSatisfy { $0.mode == .open }, "a server is not open")
+        let level = processes.reduce(ClusterState.knownLevel) {
+            min($0, $1.machine.featureLevelMax)
+        }
+        try expect(state.featureLevel >= level, "the feature level stays at \(state.featureLevel)")
+        for process in processes {
+            let marked = try? process.directory.readFeatureLevel()
+            try expect(
+                marked == state.featureLevel, "store.id of \(process.name) has another level")
+        }
+    }
+
+    /// Returns the leader of a group that all replicas follow and all servers name.
+    private func leader(of group: GroupID, _ name: String) throws(Difference) -> Replica {
+        let replicas = replicas(of: group)
+        guard let leader = replicas.filter(\.isReady).max(by: { $0.raft.term < $1.raft.term })
+        else {
+            throw Difference(text: "\(name) has no leader")
+        }
+        try expect(leader.raft.membersAreSettled, "the members of \(name) keep changing")
+        for replica in replicas {
+            try expect(
+                replica.log.highWatermark == leader.log.nextOffset,
+                "\(replica.name) does not catch up")
+        }
+        for process in processes {
+            try expect(
+                process.control.node?.view.leader(of: group)?.server == leader.id.server,
+                "\(process.name) does not name the leader of \(name)")
+        }
+        return leader
+    }
+
+    private func checkVoters(
+        _ voters: [UInt32], of name: String, _ topic: ClusterState.Topic
+    ) throws(Difference) {
+        guard case .fixed(let count) = topic.replicaCount, state.clusterID != nil else {
+            return try checkVoters(voters, of: name, most: topic.id == GroupsTopic.id ? 5 : 3)
+        }
+        try expect(
+            voters.count == min(count, processes.count), "\(name) has \(voters.count) voters")
+        try checkRacks(voters, of: name)
+    }
+
+    /// Checks the voters of a group without a fixed number of them; a smaller cluster may keep more.
+    private func checkVoters(_ voters: [UInt32], of name: String, most: Int) throws(Difference) {
+        let least = min(most, processes.count < 3 ? 1 : processes.count < 5 ? 3 : 5)
+        try expect(voters.count >= least, "\(name) has \(voters.count) voters, not \(least)")
+        if least == 5 { world.timeline.mark(.fiveVoters) }
+        try checkRacks(voters, of: name)
+    }
+
+    /// Checks that no voter could move to a rack with at least two voters fewer.
+    private func checkRacks(_ voters: [UInt32], of name: String) throws(Difference) {
+        let racks = processes.filter { voters.contains($0.number) }.map(\.machine.rack)
+        guard let most = racks.map({ rack in racks.count { $0 == rack } }).max() else { return }
+        for other in processes where !voters.contains(other.number) && !other.machine.rack.isEmpty {
+            try expect(
+                racks.count { $0 == other.machine.rack } > most - 2,
+                "the voters of \(name) crowd a rack: \(racks)")
+            if voters.count > 2 { world.timeline.mark(.racksSpread) }
+        }
+    }
+
+    /// Compares a server's folders, its open replicas and the settings of their logs with the state.
+    private func checkReplicas(of process: ServerProcess) throws(Difference) {
+        let defaults = TopicDefaults(of: state, configured: process.machine.topicDefaults)
+        var folders: [String] = []
+        for (group, topic, placement) in partitions {
+            guard let wanted = placement.replicas.first(where: { $0.server == process.number })
+            else {
+                continue
+            }
+            let folder = ReplicaFolder(
+                topic: topic.id, partition: Int(group.partition), assignment: wanted.assignment)
+            folders.append(folder.name)
+            guard let replica = process.shard.host?.node.replica(of: group),
+                replica.callers?.spec.folder == folder
+            else { throw Difference(text: "\(process.name) has not opened \(folder.name)") }
+            let settings = defaults.settings(of: topic).values
+            let log = replica.log.settings
+            try expect(
+                log.retentionAge ?? -1 == settings.retentionMilliseconds
+                    && log.retentionSize.map { Int64($0) } ?? -1 == settings.retentionBytes
+                    && log.segmentAgeMax == settings.segmentMilliseconds
+                    && replica.syncing
+                        == (placement.replicas.count > 1
+                            ? .always : SyncPolicy(settings.durability)),
+                "the log of \(replica.name) has other settings than its topic")
+        }
+        let open = process.shard.host?.node.sortedReplicas.compactMap { $0.callers?.spec.folder }
+        try expect(open?.count == folders.count, "\(process.name) has a replica too many")
+        let present = (try? process.directory.partitions().known.map(\.name)) ?? []
+        for name in present {
+            try expect(folders.contains(name), "\(process.name) keeps the leftover folder \(name)")
+        }
+    }
+
+    // MARK: At rest
+
+    /// Checks the records and the committed offsets.
+    func checkContent() {
+        for (group, topic, _) in partitions where topic.id != GroupsTopic.id {
+            for replica in replicas(of: group) { world.records.checkContent(of: replica) }
+        }
+        for log in groupLogs {
+            for core in processes.compactMap({ $0.coordinators.core(of: log) }) {
+                world.offsets.check(core, of: log, before: Term(.max), in: state)
+            }
+        }
+    }
+
+    /// Throws unless each server names a leader that clients can reach, while one link is cut.
+    func checkLeaders(withoutLink ends: [UInt32]) throws(Difference) {
+        // A group of these two voters has no majority.
+        for (group, topic, placement) in partitions
+        where placement.wanted.voters.sorted() != ends.sorted() {
+            for process in processes {
+                guard let view = process.control.node?.view else { continue }
+                let leader = view.leader(of: group)?.server
+                try expect(
+                    leader.map { view.isConnected($0) || view.isRelayed($0) } == true
+                        && replicas(of: group).contains { $0.isReady && $0.id.server == leader },
+                    "\(process.name) names no leader of \(topic.name)-\(group.partition)")
+            }
+        }
+    }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// The acknowledged records and the issued producer ids; checks the logs against them.
+final class RecordLedger {
+    /// An acknowledged record.
+    private struct Entry {
+        var offset: Offset
+        var serial: UInt64
+        /// When the record was first sent, which is its timestamp too.
+        var time: Int64
+        var term: Term
+        /// The machine whose power cut may take it, since it was not synced.
+        var unsyncedAt: Int?
+    }
+
+    /// A time in which a topic had a retention.
+    private struct Period {
+        var age: Int64
+        var bytes: Int64
+        var end = Int64.max
+    }
+
+    /// The limit of the constant clock errors; a jump is large enough to suspend retention.
+    private let skewMax: Int64
+    private let timeline: Timeline
+    /// The records of each partition that should still be there, ascending.
+    private var entries: [GroupID: [Entry]] = [:]
+    private var periods: [TopicID: [Period]] = [:]
+    /// The partitions that may have lost acknowledged records.
+    private var damaged: Set<GroupID> = []
+    private var producerIDs: Set<Int64> = []
+
+    init(_ timeline: Timeline, skewMax: Int64) {
+        self.timeline = timeline
+        self.skewMax = skewMax
+    }
+
+    func mayHaveLostRecords(_ group: GroupID) -> Bool { damaged.contains(group) }
+
+    func noteProducerID(_ id: Int64) {
+        if !producerIDs.insert(id).inserted { timeline.fail("producer id \(id) is issued twice") }
+    }
+
+    func noteAcknowledgement(
+        of serial: UInt64, sentAt time: Int64, _ appended: ReplicaCallers.Appended,
+        in group: GroupID,
+        at machine: Machine
+    ) {
+        let entry = Entry(
+            offset: appended.offsets.lowerBound, serial: serial, time: time, term: appended.term,
+            unsyncedAt: appended.isRelaxed ? machine.index : nil)
+        let place = entries[group]?.lastIndex { $0.offset <= entry.offset }
+        if let place, let other = entries[group]?[place], other.offset == entry.offset {
+            guard other.serial != serial else { return }
+            return timeline.fail("two records are acknowledged at offset \(entry.offset)")
+        }
+        entries[group, default: []].insert(entry, at: place.map { $0 + 1 } ?? 0)
+        timeline.report.records += 1
+    }
+
+    // MARK: Permitted losses
+
+    /// Takes the retention settings of a committed state.
+    func noteSettings(of state: ClusterState, configured: TopicDefaults) {
+        let defaults = TopicDefaults(of: state, configured: configured)
+        for topic in state.topics {
+            let settings = defaults.settings(of: topic).values
+            let period = Period(age: settings.retentionMilliseconds, bytes: settings.retentionBytes)
+            var known = periods[topic.id] ?? []
+            if let last = known.last {
+                guard (last.age, last.bytes) != (period.age, period.bytes) else { continue }
+                known[known.count - 1].end = timeline.now
+            }
+            periods[topic.id] = known + [period]
+        }
+    }
+
+    func notePowerCut(of machine: Int) {
+        for group in entries.keys.sorted() { forgive(group) { $0.unsyncedAt == machine } }
+    }
+
+    /// Allows the loss of a partition's records from an offset on.
+    func noteLoss(of group: GroupID, from offset: Offset) {
+        damaged.insert(group)
+        forgive(group) { $0.offset >= offset }
+    }
+
+    private func forgive(_ group: GroupID, where isLost: (Entry) -> Bool) {
+        guard entries[group]?.contains(where: isLost) == true else { return }
+        timeline.mark(.recordsLost)
+        damaged.insert(group)
+        entries[group]?.removeAll(where: isLost)
+    }
+
+    // MARK: Checks
+
+    /// Checks that retention permits a log's start: by settings that held after a record was sent.
+    func checkStart(of replica: Replica) {
+        let (group, start) = (replica.group, replica.log.logStartOffset)
+        for entry in entries[group]?.prefix(while: { $0.offset < start }) ?? [] {
+            let age = timeline.now - entry.time + skewMax
+            let isExpired = periods[group.topic]?.contains { period in
+                period.end >= entry.time && (period.bytes >= 0 || (0...age).contains(period.age))
+            }
+            guard isExpired == true else {
+                return timeline.fail(
+                    "retention does not permit the deletion of offset \(entry.offset) of "
+                        + "\(replica.name), sent at \(entry.time) ms")
+            }
+            timeline.mark(.recordsExpired)
+        }
+        entries[group]?.removeAll { $0.offset < start }
+    }
+
+    /// Checks that a new leader has the records that were acknowledged in earlier terms.
+    func checkLeader(_ replica: Replica) {
+        guard let last = entries[replica.group]?.last(where: { $0.term < replica.raft.term }),
+            last.offset >= replica.log.highWatermark
+        else { return }
+        timeline.fail("the leader of \(replica.name) lacks the acknowledged offset \(last.offset)")
+    }
+
+    /// Checks that a log has the acknowledged records, and each producer's in order and once.
+    func checkContent(of replica: Replica) {
+        checkStart(of: replica)
+        var serials: [Offset: UInt64] = [:]
+        var latest: [[UInt8]: UInt64] = [:]
+        do throws(Fault) {
+            try replica.log.snapshot.replay(from: .zero, of: replica.name, damagedIndex: { _ in }) {
+                record in
+                let serial = (record.value ?? []).reduce(0) { $0 << 8 | UInt64($1) }
+                serials[record.offset] = serial
+                if latest.updateValue(serial, forKey: record.key ?? []) ?? 0 >= serial {
+                    timeline.fail("offset \(record.offset) of \(replica.name) is out of order")
+                }
+            }
+        } catch {
+            return timeline.fail("\(replica.name) cannot be read: \(error)")
+        }
+        for entry in entries[replica.group] ?? [] where serials[entry.offset] != entry.serial {
+            return timeline.fail(
+                "the acknowledged offset \(entry.offset) of \(replica.name) is lost")
+        }
+    }
+}
+
+extension Replica {
+    /// `topic-number at server 2`, for messages.
+    var name: String { "\(callers?.spec.name ?? "a log") at server \(id.server)" }
+}

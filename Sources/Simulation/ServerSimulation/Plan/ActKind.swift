@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// A fault, or an action of an operator.
+enum ActKind: CaseIterable, Sendable {
+    // Faults of machines.
+    case kill, powerCut, crashInFileCall, powerCutAfterRemoval, blackout, stall
+    case slowDisk, fullDisk, clockJump
+    // Faults of the network.
+    case partition, cutLink, resetLink, loseMessages, delayMessages
+    // Changes of topics.
+    case create, configure, configureAtOnce, setDefaults, recreate, addPartitions
+    // Changes of servers.
+    case move, balance, drain, maintenance, join, wipe, loseServers, rollingRestart
+
+    /// The usual time between two acts of the kind, in milliseconds, in a seed that has it.
+    var interval: Int64 {
+        switch self {
+        case .configure, .move: 2500
+        case .create, .configureAtOnce, .recreate, .resetLink, .stall: 5000
+        case .kill, .powerCut, .crashInFileCall, .powerCutAfterRemoval, .partition, .cutLink: 8000
+        case .setDefaults, .addPartitions, .balance, .slowDisk, .loseMessages, .delayMessages: 8000
+        case .fullDisk, .clockJump, .drain, .maintenance, .join, .wipe: 12_000
+        case .blackout, .loseServers, .rollingRestart: 20_000
+        }
+    }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SimulationCore
+
+/// The servers, settings and acts that a seed draws. Times are in milliseconds.
+struct ServersPlan {
+    /// The most machines of a run.
+    static let machinesMax = 7
+
+    let serverCount: Int
+    /// Whether the first server begins without a cluster, and when it founds one; `nil` for never.
+    let isStandalone: Bool
+    let foundingTime: Int64?
+    /// The rack of each machine.
+    let racks: [String]
+    /// Whether the machines are configured with different topic defaults.
+    let defaultsDiffer: Bool
+    /// Whether topics may acknowledge records before they are synced.
+    let relaxesDurability: Bool
+    /// The highest feature level at the beginning; a rolling restart lifts the limit.
+    let featureLevelMax: UInt16
+    let metadataSnapshotBytes: Int
+    let groupSnapshotBytes: Int
+    let housekeeping: Int64
+    let leaderPause: Int64
+    let replaceAfter: Int64
+    /// The mean times of a message, of a sync, and until a thread wakes.
+    let latency: Int64
+    let syncTime: Int64
+    let wakeTime: Int64
+    /// The limit of each machine's constant clock error.
+    let skewMax: Int64
+    /// The mean pause of a client between two requests.
+    let clientPause: Int64
+    /// A time without acts and requests.
+    let idle: Range<Int64>
+    /// When the faults end.
+    let duration: Int64
+    /// Whether one link is cut after the cluster has come to rest.
+    let probesCutLink: Bool
+    let acts: [PlannedFault<ActKind>]
+
+    init(_ random: inout SplitMix64, serverCount wanted: Int?) {
+        let drawn = random.pick([1, 1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6])
+        serverCount = wanted ?? drawn
+        isStandalone = random.happens(percent: serverCount == 1 ? 60 : 10)
+        let busy = random.time(4000...16_000)
+        foundingTime =
+            isStandalone && (serverCount > 1 || random.happens(percent: 30))
+            ? random.time(0...busy / 2) : nil
+        racks =
+            serverCount == 6 || random.happens(percent: 20)
+            ? ["a", "a", "b", "b", "c", "c", "a"] : Array(repeating: "", count: Self.machinesMax)
+        defaultsDiffer = random.happens(percent: 40)
+        relaxesDurability = random.happens(percent: 20)
+        featureLevelMax = random.happens(percent: 15) ? 3 : .max
+        metadataSnapshotBytes = random.pick([512, 4096, 1 << 20])
+        groupSnapshotBytes = random.pick([256, 1 << 20])
+        housekeeping = random.pick([500, 1000, 5000])
+        leaderPause = random.pick([2000, 60_000])
+        replaceAfter = random.pick([3000, 600_000, 600_000])
+        latency = random.pick([1, 2, 10])
+        syncTime = random.pick([1, 3, 20])
+        wakeTime = random.pick([0, 2, 8])
+        skewMax = random.pick([0, 0, 300])
+        clientPause = random.pick([150, 400, 1000])
+        let pause = random.pick([0, 0, 0, 0, 0, 3000, 3000, 6000, 12_000, 35_000] as [Int64])
+        let start = random.time(1000...busy)
+        idle = start..<(start + pause)
+        duration = busy + pause
+        probesCutLink = random.happens(percent: 15)
+        acts = Self.drawActs(&random, during: busy, around: idle)
+    }
+
+    /// A client's delay, extended to the end of the idle time if it ends within that.
+    func delay(_ delay: Int64, from now: Int64) -> Int64 {
+        idle.contains(now + delay) ? idle.upperBound - now : delay
+    }
+
+    /// Each seed has only some kinds of acts, so that no kind always hides another.
+    private static func drawActs(
+        _ random: inout SplitMix64, during busy: Int64, around idle: Range<Int64>
+    ) -> [PlannedFault<ActKind>] {
+        let share = random.pick([25, 45, 70])
+        let acts = PlannedFault<ActKind>.draw(&random, duration: busy, countMax: 400) {
+            kind, random in
+            random.happens(percent: share) ? kind.interval / random.pick([1, 1, 3]) : nil
+        }
+        return acts.map { act in
+            var act = act
+            if act.time >= idle.lowerBound { act.time += Int64(idle.count) }
+            return act
+        }
+    }
+}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import DequeModule
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+internal import SimulationCore
+
+/// The owner of a server's ``ControlCore/ControlNode``: takes inputs after a delay, and performs outputs.
+final class ControlThread {
+    private(set) var node: ControlNode?
+    /// The topics that clients of this server see.
+    private(set) var catalog: Set<TopicID> = []
+    /// The requests and calls without a reply.
+    private(set) var openCount = 0
+
+    private unowned let process: ServerProcess
+    private var inputs: [(ControlNode) -> Void] = []
+    private var outputs: Deque<ControlOutput> = []
+    private var metadata: LogSnapshot?
+    /// Whether the thread waits for replicas to open.
+    private var isBlocked = false
+    private var stalledUntil: Int64 = 0
+    private let (waker, timer): (Alarm, Alarm)
+
+    init(_ process: ServerProcess) {
+        self.process = process
+        (waker, timer) = (Alarm(process), Alarm(process))
+    }
+
+    /// Creates the node; returns whether the server is alone.
+    func open(_ settings: ControlSettings, metadata: LogSnapshot) throws(Fault) -> Bool {
+        let node = try ControlNode(
+            settings, directory: process.directory, metadata: metadata, now: process.time,
+            seed: process.random.next())
+        (self.node, self.metadata) = (node, metadata)
+        outputs += node.endTurn()
+        isBlocked = true
+        process.after(0) { [self] in resume() }
+        return node.isAlone
+    }
+
+    // MARK: Inputs
+
+    func receive(_ input: ControlInput) { submit { $0.receive(input) } }
+
+    /// Takes a new snapshot of the metadata log.
+    func publish(_ snapshot: LogSnapshot) {
+        let isNews = snapshot.highWatermark != metadata?.highWatermark
+        metadata = snapshot
+        if isNews { wake() }
+    }
+
+    /// Makes a request, and checks that it gets no second reply.
+    func request<Value>(
+        _ name: String,
+        _ operation: @escaping (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
+        reply: @escaping Completion<Value>
+    ) {
+        let counted = count(name, reply)
+        submit { $0.request(operation, reply: counted) }
+    }
+
+    /// Answers a call of a server.
+    func answer(_ kind: UInt16, _ payload: [UInt8], then reply: @escaping Completion<[UInt8]>) {
+        guard kind != ReportCall.kind.rawValue else {
+            var report = ServerReport(time: process.time.wall.rawValue)
+            report.topicDefaults = process.machine.topicDefaults.entries
+            return reply(.success(ReportCall.Response(report).encoded))
+        }
+        let counted = count("a call", reply)
+        submit { $0.answer(kind: kind, payload: payload, from: PeerCaller(), reply: counted) }
+    }
+
+    private func count<Value>(_ name: String, _ reply: @escaping Completion<Value>) -> Completion<
+        Value
+    > {
+        var isAnswered = false
+        openCount += 1
+        return { [self] result in
+            if isAnswered { process.timeline.fail("\(process.name) replies twice to \(name)") }
+            isAnswered = true
+            openCount -= 1
+            if case .failure(let fault) = result { process.trace("\(name) fails: \(fault)") }
+            reply(result)
+        }
+    }
+
+    func submit(_ input: @escaping (ControlNode) -> Void) {
+        guard process.isAlive else { return }
+        inputs.append(input)
+        wake()
+    }
+
+    func stall(for pause: Int64) { stalledUntil = process.timeline.now + pause }
+
+    private func wake() { waker.set(after: process.wakeTime()) { [self] in turn() } }
+
+    // MARK: Turns
+
+    private func turn() {
+        guard let node, let metadata, !isBlocked else { return }
+        let stall = stalledUntil - process.timeline.now
+        guard stall <= 0 else { return waker.set(after: stall) { [self] in turn() } }
+        node.now = process.time
+        node.follow(metadata)
+        let taken = inputs
+        inputs = []
+        for input in taken { input(node) }
+        outputs += node.endTurn()
+        performOutputs()
+        timer.set(after: node.idleMilliseconds) { [self] in turn() }
+    }
+
+    private func resume() {
+        isBlocked = false
+        performOutputs()
+        wake()
+    }
+
+    private func performOutputs() {
+        while !isBlocked, process.isAlive, let output = outputs.popFirst() { perform(output) }
+    }
+
+    private func perform(_ output: ControlOutput) {
+        switch output {
+        case .view(.relayed(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
+        case .view, .membership: break
+        case .topicsDeleted(let topics):
+            catalog.subtract(topics.map(\.id))
+            for topic in topics { process.coordinators.noteDeletion(of: topic.id) }
+        case .topicsChanged(let topics): catalog.formUnion(topics.map(\.topic.id))
+        case .replicas(.open(let specs, let areNew)):
+            isBlocked = true
+            process.shard.open(specs, areNew: areNew) { [self] in resume() }
+        case .replicas(let command): process.shard.perform(command)
+        case .ask(let request, let ticket):
+            process.shard.ask(request) { [self] in receive(.responded(ticket, $0)) }
+        case .metadata(let command): perform(command)
+        case .call(let server, let kind, let payload, let timeout, let ticket):
+            process.peers.call(server, kind.rawValue, payload, timeout: timeout) { [self] in
+                receive(.called(ticket, $0))
+            }
+        case .tell(let servers, let note): process.peers.tell(servers, note)
+        case .peers(let servers, let lost, let lastServer):
+            process.policy = LinkPolicy(named: servers, lost: lost, lastServer: lastServer)
+            process.world.network.review()
+        case .log(let notice): process.trace("\(notice.message) \(notice.fields)")
+        case .reply(let reply): reply()
+        }
+    }
+
+    private func perform(_ command: MetadataCommand) {
+        switch command {
+        case .append(let batch, let term, let ticket):
+            process.shard.append(batch, to: .metadata, inTerm: term) { [self] result in
+                receive(.committed(ticket, result.map(\.offsets.upperBound)))
+            }
+        case .confirm(let ticket):
+            process.shard.confirmLeadership(of: .metadata) { [self] in
+                receive(.committed(ticket, $0))
+            }
+        case .deleteRecords(let offset): process.shard.deleteRecords(of: .metadata, before: offset)
+        case .rebuildIndex: break
+        }
+    }
+
+    // MARK: Ending
+
+    /// Stops the node, which has to reply to all requests.
+    func stop() {
+        guard let node else { return }
+        node.stop(because: Fault(.shuttingDown, "the server stops"))
+        for input in inputs { input(node) }
+        for case .reply(let reply) in Array(outputs) + node.endTurn() { reply() }
+        guard openCount > 0 else { return }
+        process.timeline.fail("\(process.name) stops with \(openCount) requests without a reply")
+    }
+
+    func end() {
+        // Releases the node's callbacks, which refer to it.
+        node?.stop(because: Fault(.shuttingDown, "the server has ended"))
+        _ = node?.endTurn()
+        (node, metadata, inputs, outputs) = (nil, nil, [], [])
+    }
+}

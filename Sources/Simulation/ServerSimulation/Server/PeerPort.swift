@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import Replication
+internal import SimulationCore
+
+/// A server's ends of its connections: encodes and decodes messages and notes, and tracks its calls.
+final class PeerPort {
+    private struct Call {
+        var number: Int
+        var connection: PeerNetwork.Connection
+        var completion: Completion<[UInt8]>
+    }
+
+    private unowned let process: ServerProcess
+    private var connections: [UInt32: PeerNetwork.Connection] = [:]
+    private var calls: [Call] = []
+    private var callCount = 0
+
+    init(_ process: ServerProcess) { self.process = process }
+
+    func open(_ connection: PeerNetwork.Connection) {
+        let server = connection.peer(of: process).number
+        if let old = connections[server] { close(old) }
+        process.trace("connected to \(server)")
+        connections[server] = connection
+        process.control.receive(.observed(.connected(server)))
+    }
+
+    func close(_ connection: PeerNetwork.Connection) {
+        let server = connection.peer(of: process).number
+        guard connections[server] === connection else { return }
+        process.trace("disconnected from \(server)")
+        connections[server] = nil
+        process.control.receive(.observed(.disconnected(server)))
+        for call in calls where call.connection === connection {
+            finish(call.number, .failure(Fault(.unreachable, "server \(server) is gone")))
+        }
+    }
+
+    func end() { (connections, calls) = ([:], []) }
+
+    func send(_ message: NodeMessage) {
+        guard let connection = connections[UInt32(message.to)] else { return }
+        let bytes = message.encoded
+        process.timeline.report.digest.mix(UInt64(bytes.count))
+        process.world.network.send(over: connection, from: process, mayBeLost: true) { receiver in
+            do throws(PeerMessageError) {
+                receiver.shard.receive(try NodeMessage(decoding: EntryBytes(copying: bytes)))
+            } catch {
+                receiver.timeline.fail("\(receiver.name) cannot decode a message: \(error)")
+            }
+        }
+    }
+
+    func tell(_ servers: [UInt32], _ note: PeerNote) {
+        let ((kind, payload), sender) = (note.encoded, process.number)
+        for connection in servers.compactMap({ connections[$0] }) {
+            process.world.network.send(over: connection, from: process) { receiver in
+                guard let note = PeerNote(kind: kind, payload: payload) else {
+                    return receiver.timeline.fail("\(receiver.name) cannot decode a note")
+                }
+                receiver.control.receive(.observed(.note(note, from: sender)))
+            }
+        }
+    }
+
+    /// Calls a server, which may be this one.
+    func call(
+        _ server: UInt32, _ kind: UInt16, _ payload: [UInt8], timeout: Duration,
+        then completion: @escaping Completion<[UInt8]>
+    ) {
+        guard server != process.number else {
+            return process.control.answer(kind, payload, then: completion)
+        }
+        guard let connection = connections[server] else {
+            return completion(.failure(Fault(.unreachable, "server \(server) is not connected")))
+        }
+        callCount += 1
+        let (number, network) = (callCount, process.world.network)
+        calls.append(Call(number: number, connection: connection, completion: completion))
+        network.send(over: connection, from: process) { receiver in
+            receiver.control.answer(kind, payload) { result in
+                network.send(over: connection, from: receiver) { $0.peers.finish(number, result) }
+            }
+        }
+        process.after(Int64(timeout / .milliseconds(1))) { [self] in
+            finish(number, .failure(Fault(.deadlineExceeded, "a call has timed out")))
+        }
+    }
+
+    private func finish(_ number: Int, _ result: Result<[UInt8], Fault>) {
+        guard let place = calls.firstIndex(where: { $0.number == number }) else { return }
+        calls.remove(at: place).completion(result)
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import ControlCore
+internal import DequeModule
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// The appends and confirmations that wait for one open replica.
+final class ReplicaCallers {
+    /// A committed batch.
+    struct Appended {
+        var offsets: Range<Offset>
+        var term: Term
+        var isDuplicate: Bool
+        /// Whether the batch was acknowledged without a sync.
+        var isRelaxed: Bool
+    }
+
+    struct Append {
+        var batch: BatchBuffer
+        /// The only term in which it may be appended; `nil` for any.
+        var term: Term?
+        var completion: Completion<Appended>
+    }
+
+    /// How the replica was opened, with the present settings.
+    var spec: ReplicaSpec
+    /// The log start offset and the term of leadership that were published last.
+    var start = Offset.zero
+    var leadingTerm: Term?
+    /// The batches that the node has not taken yet.
+    var queued: [Append] = []
+
+    private var unanswered: Deque<(appended: Appended, completion: Completion<Appended>)> = []
+    private var confirmations: [(id: ReadID, completion: Completion<Offset>)] = []
+    private var readCount: UInt64 = 0
+
+    static let notLeader = Fault(.notLeader, "the partition has another leader, or none")
+
+    init(_ spec: ReplicaSpec) { self.spec = spec }
+
+    /// Gives the queued batches to the node, if it takes them.
+    func appendQueued(to replica: Replica, of node: ReplicaNode) {
+        guard !queued.isEmpty else { return }
+        let bytes = queued.reduce(0) { $0 + $1.batch.count }
+        guard replica.log.failure != nil || node.takesBatches(of: bytes, for: replica) else {
+            return
+        }
+        var appends: [Append] = []
+        for append in takeQueued() {
+            if append.term ?? replica.raft.term == replica.raft.term {
+                appends.append(append)
+            } else {
+                append.completion(.failure(Self.notLeader))
+            }
+        }
+        guard !appends.isEmpty else { return }
+        let counts = appends.map { Int64(BatchHeader(reading: $0.batch.bytes).recordCount) }
+        do throws(ProposalRefusal) {
+            let result = try node.append(appends.map(\.batch), bytes: bytes, to: replica)
+            for (place, append) in appends.enumerated() {
+                guard place < result.outcomes.count else {
+                    append.completion(.failure(Fault(result.failure ?? .closed, of: spec.name)))
+                    continue
+                }
+                keep(append, result.outcomes[place], count: counts[place], at: replica)
+            }
+        } catch {
+            for append in appends { append.completion(.failure(Self.notLeader)) }
+        }
+    }
+
+    private func keep(
+        _ append: Append, _ outcome: Log.AppendOutcome, count: Int64, at replica: Replica
+    ) {
+        switch outcome {
+        case .appended(let offset), .duplicate(let offset):
+            let appended = Appended(
+                offsets: offset..<Offset(offset.rawValue + count), term: replica.raft.term,
+                isDuplicate: outcome == .duplicate(offset),
+                isRelaxed: replica.syncing != .always || !replica.isSynced)
+            unanswered.append((appended, append.completion))
+        case .refused(let error): append.completion(.failure(Fault(error, of: spec.name)))
+        }
+    }
+
+    private func takeQueued() -> [Append] {
+        defer { queued = [] }
+        return queued
+    }
+
+    /// Completes the first appends that have no outcome yet.
+    func answer(_ count: Int, areCommitted: Bool, isRelaxed: Bool) {
+        for _ in 0..<count {
+            var (appended, completion) = unanswered.removeFirst()
+            if isRelaxed { appended.isRelaxed = true }
+            completion(areCommitted ? .success(appended) : .failure(Self.notLeader))
+        }
+    }
+
+    func beginConfirmation(then completion: @escaping Completion<Offset>) -> ReadID {
+        readCount += 1
+        confirmations.append((ReadID(readCount), completion))
+        return ReadID(readCount)
+    }
+
+    func endConfirmation(_ id: ReadID, _ result: Result<Offset, Fault>) {
+        guard let place = confirmations.firstIndex(where: { $0.id == id }) else { return }
+        confirmations.remove(at: place).completion(result)
+    }
+
+    func refuseQueued(_ fault: Fault) {
+        for append in takeQueued() { append.completion(.failure(fault)) }
+    }
+
+    /// Fails all callers of a replica that was removed from its node.
+    func abandon() {
+        refuseQueued(Self.notLeader)
+        answer(unanswered.count, areCommitted: false, isRelaxed: false)
+        for confirmation in confirmations { confirmation.completion(.failure(Self.notLeader)) }
+        confirmations = []
+    }
+}
+
+extension Replica {
+    /// The callers of the replica; `nil` once it was removed.
+    var callers: ReplicaCallers? { owner as? ReplicaCallers }
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// One run of a server on a machine: its threads, from the start until a crash or a stop.
+final class ServerProcess {
+    unowned let world: World
+    let machine: Machine
+    let timeline: Timeline
+    let directory: DataDirectory
+    let identity: NodeIdentity
+    let membership: StoreMembership?
+    var random: SplitMix64
+    var policy = LinkPolicy()
+    /// Whether the server has entered its cluster after this start.
+    private(set) var isReady = false
+
+    private(set) lazy var shard = ShardThread(self)
+    private(set) lazy var control = ControlThread(self)
+    private(set) lazy var coordinators = CoordinatorHost(self)
+    private(set) lazy var peers = PeerPort(self)
+    private var hasEnded = false
+    /// The difference between the monotonic clock and the timeline.
+    private let uptime: Int64
+
+    init(
+        on machine: Machine, in world: World, _ directory: DataDirectory,
+        _ membership: StoreMembership?
+    ) {
+        self.world = world
+        self.machine = machine
+        self.directory = directory
+        self.membership = membership
+        timeline = world.timeline
+        identity = NodeIdentity(store: directory.storeID, membership: membership)
+        random = world.random.fork()
+        uptime = random.time(0...1_000_000)
+    }
+
+    var number: UInt32 { identity.server }
+    var hasPeers: Bool { membership != nil }
+    /// `server 2`, for messages.
+    var name: String { "server \(number)" }
+
+    /// Whether the process can still affect others.
+    var isAlive: Bool { !hasEnded && (machine.plannedCrash == nil || !machine.disk.isStopped) }
+
+    var time: NodeTime {
+        NodeTime(
+            wall: Timestamp(milliseconds: World.epoch + timeline.now + machine.skew),
+            milliseconds: timeline.now + uptime)
+    }
+
+    /// The time that a sync, or other work of the disk, takes.
+    func diskTime() -> Int64 { random.exponential(mean: world.plan.syncTime * machine.slowness) }
+
+    /// The time that a thread takes to wake.
+    func wakeTime() -> Int64 { random.exponential(mean: world.plan.wakeTime) }
+
+    func wants(_ other: ServerProcess) -> Bool {
+        hasPeers && other.hasPeers && policy.wants(other.identity, as: identity)
+    }
+
+    func trace(_ line: @autoclosure () -> String) { timeline.trace("\(name): \(line())") }
+
+    /// Runs an action later if the process still lives, and ends the process if its disk stops.
+    func after(_ delay: Int64, _ action: @escaping () -> Void) {
+        timeline.after(delay) { [self] in
+            guard !hasEnded else { return }
+            action()
+            if !hasEnded, !isAlive { world.crash(machine, .kill, downFor: random.time(10...1500)) }
+        }
+    }
+
+    // MARK: Starting
+
+    /// Opens the journal and the metadata log, and starts the threads.
+    ///
+    /// - Parameter peers: The servers that the cluster has named when it admitted this one.
+    func open(peers: [PeerServer]?) throws(Fault) {
+        trace("starts on \(machine.name)")
+        let plan = world.plan
+        policy = LinkPolicy(named: peers, lost: try directory.readLostServers())
+        try shard.open()
+        try coordinators.open()
+        var settings = ControlSettings(
+            name: machine.name, identity: identity, layout: hasPeers ? .clustered : .standalone)
+        settings.topicDefaults = machine.topicDefaults
+        settings.replaceAfterMilliseconds = plan.replaceAfter
+        settings.metadataSnapshotBytes = plan.metadataSnapshotBytes
+        settings.featureLevelMax = machine.featureLevelMax
+        settings.holdsGroupLog = coordinators.isMoving
+        let metadata = try shard.openInternal(
+            .metadata(of: identity, segmentSize: plan.metadataSnapshotBytes * 2, hasPeers: hasPeers)
+        )
+        world.history.read(metadata, of: self)
+        if metadata.highWatermark.rawValue < world.history.end { timeline.mark(.startedBehind) }
+        let isAlone = try control.open(settings, metadata: metadata)
+        // A real server holds its replicas back until the others have accepted it.
+        if !isAlone { shard.stall(for: random.time(0...300)) }
+        join()
+    }
+
+    private func join() {
+        guard let membership else {
+            timeline.mark(.standalone)
+            isReady = true
+            return
+        }
+        let start = machine.announcement(membership.start)
+        control.request("join") { node, done in
+            node.entry.join(start, then: done)
+        } reply: { [self] (result: Result<Void, Fault>) in
+            guard case .success = result else { return after(200) { [self] in join() } }
+            isReady = true
+        }
+    }
+
+    // MARK: Ending
+
+    /// Hands the leaderships over, makes everything durable and ends.
+    func stop(downFor pause: Int64) {
+        control.request("hand over") { node, done in
+            node.leaders.handOver(within: 2000, then: done)
+        } reply: { [self] (_: Result<Void, Fault>) in
+            after(0) { [self] in
+                timeline.mark(.handedOver)
+                control.stop()
+                shard.close()
+                world.crash(machine, .kill, downFor: pause)
+            }
+        }
+    }
+
+    /// Drops the state of all threads.
+    func end() {
+        guard !hasEnded else { return }
+        hasEnded = true
+        control.end()
+        shard.end()
+        coordinators.end()
+        peers.end()
+    }
+}

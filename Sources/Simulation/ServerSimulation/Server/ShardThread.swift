@@ -1,0 +1,388 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import DequeModule
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// The owner of a server's ``HostCore/ReplicaHost``: takes commands in order after a delay, and does the
+/// I/O of its replicas.
+final class ShardThread {
+    /// A command of the control plane; a release waits for a running sync, and the others behind it.
+    private typealias Order = (isRelease: Bool, run: (ReplicaHost) -> Void)
+
+    private(set) var host: ReplicaHost?
+
+    private unowned let process: ServerProcess
+    private var commands: [(ReplicaHost) -> Void] = []
+    private var backlog: Deque<Order> = []
+    /// The groups whose release is commanded and not done.
+    private var releasing: Set<GroupID> = []
+    /// The replicas to open once the disk has room.
+    private var revivals: [ReplicaSpec] = []
+    /// The journal's records for replicas that are not open.
+    private var records: [GroupID: HardStateRecord] = [:]
+    private var round: SyncRound?
+    private var reported: (isFull: Bool?, capacity: ServerCapacity?)
+    private var nextLook: Int64 = 0
+    private var stalledUntil: Int64 = 0
+    private let (waker, timer): (Alarm, Alarm)
+
+    private static let diskFull = Fault(.diskFull, "the disk is full")
+
+    init(_ process: ServerProcess) {
+        self.process = process
+        (waker, timer) = (Alarm(process), Alarm(process))
+    }
+
+    private var world: World { process.world }
+
+    // MARK: Opening
+
+    /// Opens the journal of votes.
+    func open() throws(Fault) {
+        let journal = try process.directory.openJournal(isAlone: !process.hasPeers) { error, _ in
+            process.timeline.fail("the journal of \(process.name) is damaged: \(error)")
+        }
+        var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
+        settings.housekeepingMilliseconds = world.plan.housekeeping
+        host = ReplicaHost(
+            ReplicaNode(settings, journal: journal, now: process.time),
+            leaderPause: world.plan.leaderPause)
+        for record in journal.records where !record.isForgotten { records[record.group] = record }
+    }
+
+    /// Opens a log of the server's own, and returns its committed records.
+    func openInternal(_ spec: ReplicaSpec) throws(Fault) -> LogSnapshot {
+        let replica = try openReplica(spec)
+        submit { $0.add(replica, spec, for: ReplicaCallers(spec)) }
+        return replica.log.snapshot
+    }
+
+    private func openReplica(_ spec: ReplicaSpec) throws(Fault) -> Replica {
+        process.trace("opens \(spec.name) \(spec.folder?.name ?? "")")
+        if let folder = spec.folder {
+            world.replicas.checkOpening(of: folder, spec.name, at: process)
+        }
+        return try spec.open(
+            in: process.directory, record: records[spec.group], now: process.time.wall,
+            seed: process.random.next())
+    }
+
+    /// Opens partitions as the control thread does: after earlier replicas of them were released.
+    func open(_ specs: [ReplicaSpec], areNew: Bool, then resume: @escaping () -> Void) {
+        process.after(process.diskTime()) { [self] in
+            guard !specs.contains(where: { releasing.contains($0.group) }) else {
+                return process.after(5) { [self] in open(specs, areNew: areNew, then: resume) }
+            }
+            // After a failure each replica makes its own folder, or fails too.
+            if areNew { try? process.directory.make(specs.compactMap(\.folder)) }
+            for spec in specs {
+                if let replica = openPartition(spec) {
+                    submit { $0.add(replica, spec, for: ReplicaCallers(spec)) }
+                } else {
+                    order { [self] _ in revivals.append(spec) }
+                }
+            }
+            resume()
+        }
+    }
+
+    /// Opens a partition; `nil` if the disk is full or has stopped.
+    private func openPartition(_ spec: ReplicaSpec) -> Replica? {
+        do throws(Fault) {
+            return try openReplica(spec)
+        } catch {
+            if process.isAlive, error.code != .diskFull, !process.machine.isLost {
+                process.timeline.fail("\(process.name) cannot open \(spec.name): \(error)")
+            }
+            return nil
+        }
+    }
+
+    // MARK: Commands
+
+    private func submit(_ command: @escaping (ReplicaHost) -> Void) {
+        guard process.isAlive else { return }
+        commands.append(command)
+        waker.set(after: process.wakeTime()) { [self] in turn() }
+    }
+
+    private func order(isRelease: Bool = false, _ run: @escaping (ReplicaHost) -> Void) {
+        submit { [self] host in
+            backlog.append((isRelease, run))
+            runBacklog(host)
+        }
+    }
+
+    private func runBacklog(_ host: ReplicaHost) {
+        while let order = backlog.first, !(order.isRelease && host.node.isSyncing) {
+            backlog.removeFirst().run(host)
+        }
+    }
+
+    func stall(for pause: Int64) { stalledUntil = process.timeline.now + pause }
+
+    func receive(_ message: NodeMessage) {
+        // A mere sign of life counts at the next tick.
+        guard !message.messages.isEmpty else { return commands.append { $0.receive(message) } }
+        submit { $0.receive(message) }
+    }
+
+    /// Performs a command other than an opening.
+    func perform(_ command: ReplicaCommand) {
+        switch command {
+        case .open: preconditionFailure("an opening blocks its caller")
+        case .release(let groups, _):
+            releasing.formUnion(groups)
+            order(isRelease: true) { [self] host in
+                for group in groups { release(group, from: host) }
+            }
+        case .remove(let folders):
+            order { [self] _ in
+                for folder in folders {
+                    process.after(3 * process.diskTime()) { [self] in remove(folder) }
+                }
+            }
+        case .configure(let groups, let settings):
+            order { [self] host in for group in groups { configure(group, settings, at: host) } }
+        case .host(let command): order { $0.perform(command) }
+        }
+    }
+
+    private func release(_ group: GroupID, from host: ReplicaHost) {
+        releasing.remove(group)
+        revivals.removeAll { $0.group == group }
+        guard let callers = host.node.replica(of: group)?.callers else { return }
+        process.trace("releases \(callers.spec.name)")
+        if let folder = callers.spec.folder { world.replicas.noteRelease(of: folder, at: process) }
+        host.remove(group, forgetting: true)
+        records[group] = nil
+        callers.abandon()
+        process.coordinators.note(group, leading: nil)
+    }
+
+    private func remove(_ folder: ReplicaFolder) {
+        process.trace("removes \(folder.name)")
+        world.replicas.checkRemoval(of: folder, at: process, in: world.history.state)
+        // Only a stopped disk fails here, and the next start tries again.
+        try? process.directory.remove(folder)
+        guard process.machine.losesPowerAfterRemoval else { return }
+        process.machine.losesPowerAfterRemoval = false
+        world.crash(process.machine, .powerCut, downFor: process.random.time(10...500))
+    }
+
+    private func configure(_ group: GroupID, _ settings: TopicSettings, at host: ReplicaHost) {
+        for place in revivals.indices where revivals[place].group == group {
+            revivals[place].configure(settings)
+        }
+        host.node.replica(of: group)?.callers?.spec.configure(settings)
+        // A real server only logs the failure too; the end of the run checks the settings.
+        try? host.configure(group, settings)
+    }
+
+    func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
+        order { host in completion(Result { () throws(Fault) in try host.respond(to: request) }) }
+    }
+
+    func append(
+        _ batch: BatchBuffer, to group: GroupID, inTerm term: Term? = nil,
+        then completion: @escaping Completion<ReplicaCallers.Appended>
+    ) {
+        submit { [self] host in
+            guard reported.isFull != true else { return completion(.failure(Self.diskFull)) }
+            guard let replica = host.node.replica(of: group), let callers = replica.callers else {
+                return completion(.failure(ReplicaCallers.notLeader))
+            }
+            callers.queued.append(.init(batch: batch, term: term, completion: completion))
+            callers.appendQueued(to: replica, of: host.node)
+        }
+    }
+
+    /// Continues with the high watermark, once a majority has confirmed this server's leadership.
+    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Offset>) {
+        submit { host in
+            guard let callers = host.node.replica(of: group)?.callers else {
+                return completion(.failure(ReplicaCallers.notLeader))
+            }
+            host.node.perform(.read(callers.beginConfirmation(then: completion)), of: group)
+        }
+    }
+
+    func deleteRecords(of group: GroupID, before offset: Offset) {
+        submit { host in
+            guard let replica = host.node.replica(of: group) else { return }
+            // The next snapshot tries again.
+            _ = try? host.node.deleteRecords(of: replica, before: offset)
+        }
+    }
+
+    // MARK: Turns
+
+    private func turn() {
+        guard let host else { return }
+        let now = process.timeline.now
+        guard now >= stalledUntil else {
+            return waker.set(after: stalledUntil - now) { [self] in turn() }
+        }
+        host.node.now = process.time
+        let taken = commands
+        commands = []
+        for command in taken { command(host) }
+        if now >= nextLook {
+            nextLook = now + 1000
+            look(at: host)
+        }
+        endTurn(host)
+        timer.set(after: min(host.node.idleMilliseconds, nextLook - now)) { [self] in turn() }
+    }
+
+    private func endTurn(_ host: ReplicaHost) {
+        let outputs = host.endTurn()
+        for report in host.takeReports() { self.report(report) }
+        for output in outputs where process.isAlive { perform(output, host) }
+    }
+
+    private func report(_ report: ReplicaReport) {
+        process.control.receive(.observed(.report(report)))
+    }
+
+    private func perform(_ output: ReplicaNode.Output, _ host: ReplicaHost) {
+        switch output {
+        case .send(let message): process.peers.send(message)
+        case .sync(let round):
+            self.round = round
+            process.after(process.diskTime()) { [self] in sync() }
+        case .read(let read):
+            process.after(process.diskTime()) { [self] in
+                let entries = read.run()
+                submit { $0.node.endRead(read, entries) }
+            }
+        case .remove(_, let removal):
+            // The next start removes the remaining segments.
+            _ = removal.run()
+        case .expired: break
+        case .changed(let replica): publish(replica)
+        case .answered(let replica, let count, let areCommitted):
+            replica.callers?.answer(
+                count, areCommitted: areCommitted, isRelaxed: replica.syncing != .always)
+        case .event(let replica, let event): note(event, of: replica)
+        case .journalFailed(let error): restart(because: error)
+        }
+    }
+
+    private func sync() {
+        guard let round else { return }
+        self.round = nil
+        let results = round.parts.map { $0.run() }
+        submit { [self] host in
+            host.node.endSync(round, results)
+            runBacklog(host)
+        }
+    }
+
+    private func publish(_ replica: Replica) {
+        guard let callers = replica.callers else { return }
+        let term = replica.isReady && replica.log.failure == nil ? replica.raft.term : nil
+        if replica.group == .metadata {
+            let snapshot = replica.log.snapshot
+            world.history.read(snapshot, of: process)
+            process.control.publish(snapshot)
+        } else if !process.machine.isLost {
+            if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
+            if term != nil, term != callers.leadingTerm {
+                world.records.checkLeader(replica)
+                world.replicas.checkEpoch(of: replica)
+            }
+        }
+        if term != callers.leadingTerm { process.coordinators.note(replica.group, leading: term) }
+        (callers.start, callers.leadingTerm) = (replica.log.logStartOffset, term)
+        guard !callers.queued.isEmpty else { return }
+        submit { replica.callers?.appendQueued(to: replica, of: $0.node) }
+    }
+
+    private func note(_ event: ReplicaEvent, of replica: Replica) {
+        guard let callers = replica.callers else { return }
+        switch event {
+        case .readReady(let read, _):
+            callers.endConfirmation(read, .success(replica.log.highWatermark))
+        case .readFailed(let read):
+            callers.endConfirmation(read, .failure(ReplicaCallers.notLeader))
+        case .diskFull:
+            process.timeline.mark(.diskWasFull)
+            callers.refuseQueued(Self.diskFull)
+        case .observed(.installedSnapshot): process.timeline.mark(.snapshotInstalled)
+        case .roleChanged, .membersChanged, .failed: process.trace("\(callers.spec.name): \(event)")
+        default: break
+        }
+    }
+
+    // MARK: Once a second
+
+    private func look(at host: ReplicaHost) {
+        _ = host.tend()
+        let isFull = process.machine.isDiskFull
+        if isFull != reported.isFull { report(.diskIsFull(isFull)) }
+        let total = process.machine.disk.faults.capacity
+        let capacity = ServerCapacity(totalBytes: total, freeBytes: isFull ? 0 : total)
+        if capacity != reported.capacity { report(.capacity(capacity)) }
+        reported = (isFull, capacity)
+        if host.node.awakeCount == 0, process.hasPeers { process.timeline.mark(.allQuiet) }
+        for replica in host.node.sortedReplicas where !replica.isSyncing {
+            guard let failure = replica.log.failure, let callers = replica.callers else { continue }
+            guard failure.isPassing, callers.spec.folder != nil else {
+                return restart(because: failure)
+            }
+            host.remove(replica.group, forgetting: false)
+            callers.abandon()
+            revivals.append(callers.spec)
+        }
+        guard !isFull else { return }
+        revivals.removeAll { spec in
+            records[spec.group] = host.node.journal.record(of: spec.group)
+            guard let replica = openPartition(spec) else { return false }
+            process.timeline.mark(.logReopened)
+            host.add(replica, spec, for: ReplicaCallers(spec))
+            return true
+        }
+    }
+
+    /// Has the server restarted after a failure that only a full disk may cause.
+    private func restart(because error: FileError) {
+        guard process.isAlive else { return }
+        if error.reason != .noSpace {
+            process.timeline.fail("\(process.name) has failed: \(error)")
+        }
+        process.after(0) { [self] in world.crash(process.machine, .kill, downFor: 500) }
+    }
+
+    // MARK: Ending
+
+    /// Syncs and closes all logs.
+    func close() {
+        guard let host else { return }
+        for finish in [host.node.syncAll, host.node.vouch] {
+            finish()
+            repeat {
+                sync()
+                stalledUntil = 0
+                turn()
+            } while round != nil && process.isAlive
+        }
+        for replica in host.node.sortedReplicas {
+            host.remove(replica.group, forgetting: false)
+            // A full disk may refuse it; the next start recovers the log.
+            try? replica.close()
+        }
+    }
+
+    func end() { (host, commands, backlog, round) = (nil, [], [], nil) }
+}

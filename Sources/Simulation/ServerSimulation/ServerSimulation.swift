@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Whole servers from a seed: the production control plane, replicas and coordinators, without threads.
+//
+//     ServersPlan ──acts──▶ Chaos, Operator ─┐        ┌─ ControlThread: ControlNode
+//     Producer, Committer ───────────────────┴▶ ServerProcess ─ ShardThread: ReplicaHost ─▶ disk
+//                                  PeerNetwork ◀──────┴─ CoordinatorHost: GroupNode
+//
+// A `Timeline` orders all events. `MetadataHistory` reads the committed state from the logs, and the
+// ledgers compare it and the logs with what clients were told. `Convergence` checks the end of a run.

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import SimulationCore
+
+/// The options of a run.
+public struct ServersOptions: RunOptions {
+    /// The number of servers at the beginning; 1 to 6, drawn from the seed, if `nil`.
+    public var serverCount: Int?
+    public var profileName: String? { nil }
+    public var leftOut: [Int] = []
+    public var report: (@Sendable (String) -> Void)?
+    public var reportFrom: UInt64 = 0
+
+    public init() {}
+}
+
+/// A path that the seeds should reach.
+public enum ServersMark: UInt8, CaseIterable, Sendable {
+    case standalone, grownFromStandalone, groupsMoved, fiveVoters, racksSpread
+    case crashInFileCall, startFailed, startedBehind, handedOver, diskWasFull, logReopened
+    case metadataSnapshot, snapshotInstalled, groupSnapshot, levelHeld, levelReleased
+    case settingChanged, concurrentSettings, defaultsChanged, recordsExpired, duplicateBatch
+    case topicRecreated, partitionsAdded, replicaMoved, balanced, folderRemoved
+    case maintenance, serverRemoved, placeTakenOver, recovered, recordsLost, metadataLost
+    case lostServerReturned, leaderRelayed, linkCutSurvived, allQuiet, offsetsLoaded
+}
+
+/// The result of a run.
+public struct ServersReport: RunReport {
+    /// A digest of all events and disks; the same seed gives the same digest in any process.
+    public var digest: UInt64 = 0
+    public var events: UInt64 = 0
+    /// The simulated duration, in milliseconds.
+    public var time: Int64 = 0
+    /// The numbers of acknowledged records, offset commits and administrative requests.
+    public var records = 0
+    public var commits = 0
+    public var changes = 0
+    public var marks = MarkSet<ServersMark>()
+
+    public init() {}
+
+    public mutating func add(_ other: ServersReport) {
+        digest.mix(other.digest)
+        events += other.events
+        time += other.time
+        records += other.records
+        commits += other.commits
+        changes += other.changes
+        marks.formUnion(other.marks)
+    }
+}
+
+/// Runs simulated clusters of whole servers.
+public enum ServersSimulator: SeededSimulator {
+    public static func run(
+        seed: UInt64, _ options: ServersOptions
+    ) throws(RunFailure) -> ServersReport {
+        try ServersRun(seed: seed, options: options).run()
+    }
+
+    /// Compares the words of the messages that have no digits: other words are another bug.
+    public static func areAlike(_ one: RunFailure, _ other: RunFailure) -> Bool {
+        func words(_ failure: RunFailure) -> [Substring] {
+            failure.message.split(separator: " ").filter { !$0.contains(where: \.isNumber) }
+        }
+        return words(one) == words(other)
+    }
+}

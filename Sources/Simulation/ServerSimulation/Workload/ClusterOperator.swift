@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+internal import SimulationCore
+
+/// Moves replicas, and adds, drains, replaces and restarts servers.
+final class ClusterOperator {
+    private unowned let world: World
+    private var random: SplitMix64
+    /// The members whose disks were lost together with a majority.
+    private var lost: Set<UInt32> = []
+    /// The time before which each kind of repair is not asked for again.
+    private var nextRepair: [String: Int64] = [:]
+
+    init(in world: World) {
+        self.world = world
+        random = world.random.fork()
+    }
+
+    private var state: ClusterState { world.history.state }
+    private var timeline: Timeline { world.timeline }
+
+    // MARK: Replicas
+
+    func move(_ random: inout SplitMix64) {
+        guard !state.topics.isEmpty, state.servers.count > 1 else { return }
+        let topic = random.pick(
+            state.topics.flatMap { $0.id == GroupsTopic.id ? [$0] : [$0, $0, $0] })
+        let number = random.pick(0...(topic.partitionCount - 1))
+        let servers = Array(
+            state.servers.map(\.number).shuffled(using: &random)
+                .prefix(topic.placements[number].wanted.servers.count))
+        world.request("move \(topic.name)-\(number) to \(servers)", &random) { node, done in
+            node.servers.move(topic.name, number, to: servers, then: done)
+        }
+    }
+
+    func balance(_ random: inout SplitMix64) {
+        world.request("balance", &random) { node, done throws(Fault) in
+            try node.servers.checkCluster()
+            let moves = BalancePlan.moves(of: node.view.state, on: node.view.loads) { _, _ in 0 }
+            node.servers.begin(moves, then: done)
+        } reply: { [timeline] (result: Result<Int, Fault>) in
+            if case .success(1...) = result { timeline.mark(.balanced) }
+        }
+    }
+
+    // MARK: Servers
+
+    func setMode(_ mode: ServerMode, _ random: inout SplitMix64) {
+        guard state.servers.count > 1 else { return }
+        let number = random.pick(state.servers).number
+        setMode(mode, of: number, &random)
+        // A drain is usually carried through.
+        guard mode == .maintenance || random.happens(percent: 25) else { return }
+        var later = random.fork()
+        timeline.after(random.time(200...4000)) { [self] in setMode(.open, of: number, &later) }
+    }
+
+    private func setMode(_ mode: ServerMode, of number: UInt32, _ random: inout SplitMix64) {
+        world.request("set server \(number) to \(mode)", &random) { node, done in
+            node.servers.setMode(mode, of: number, then: done)
+        }
+    }
+
+    func join(_ random: inout SplitMix64) {
+        guard state.clusterID != nil, world.machines.count(where: \.isWanted) < 6,
+            let machine = world.machines.first(where: { !$0.isWanted && !$0.isLost })
+        else { return }
+        machine.replaceDisk(seed: random.next())
+        world.switchOn(machine)
+    }
+
+    /// Restarts the servers one after the other, without a limit of the feature level.
+    func restartAll(_ random: inout SplitMix64) {
+        var delay: Int64 = 0
+        for machine in world.machines {
+            let pause = random.time(10...400)
+            timeline.after(delay) { [self] in
+                guard !world.isCalm, let process = machine.process else { return }
+                if machine.featureLevelMax != .max { timeline.mark(.levelReleased) }
+                machine.featureLevelMax = .max
+                process.stop(downFor: pause)
+            }
+            if machine.isWanted { delay += random.time(300...1500) }
+        }
+    }
+
+    // MARK: Lost disks
+
+    /// Whether the members run and know each other, so that the loss of some leaves a cluster.
+    private var isWhole: Bool {
+        let numbers = state.servers.map(\.number)
+        return numbers.count > 1 && lost.isEmpty && !world.machines.contains(where: \.isLost)
+            && numbers == world.running.map(\.number).sorted()
+            && world.running.allSatisfy { process in
+                process.isReady && !process.coordinators.isMoving
+                    && process.control.node?.view.state.servers.map(\.number) == numbers
+            }
+    }
+
+    /// Whether a group may need servers for its majority.
+    private func needs(_ servers: Set<UInt32>, _ group: GroupID) -> Bool {
+        var sets = state.placement(of: group).map { [$0.wanted.voters] } ?? []
+        for process in world.running {
+            guard let members = process.shard.host?.node.replica(of: group)?.raft.configuration
+            else {
+                continue
+            }
+            sets += [members.voters.map(\.server), members.outgoing.map(\.server)]
+        }
+        return sets.contains { !$0.isEmpty && 2 * $0.count(where: servers.contains) >= $0.count }
+    }
+
+    private var groups: [GroupID] {
+        [.metadata]
+            + state.topics.flatMap { topic in
+                topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
+            }
+    }
+
+    /// Replaces the disk of a server that no group needs; nothing acknowledged may be lost.
+    func wipe(_ random: inout SplitMix64) {
+        guard isWhole, state.movingCount == 0 else { return }
+        let process = random.pick(world.running)
+        guard !groups.contains(where: { needs([process.number], $0) }) else { return }
+        process.trace("is wiped")
+        // The new server takes the place of the old one, unless that is drained first.
+        nextRepair["drain"] = timeline.now + random.pick([0, 0, 0, 40_000])
+        world.crash(process.machine, .powerCut, downFor: random.time(10...2000))
+        process.machine.replaceDisk(seed: random.next())
+    }
+
+    /// Loses any servers but one, with what only they had.
+    func loseServers(_ random: inout SplitMix64) {
+        guard isWhole else { return }
+        let order = world.running.shuffled(using: &random)
+        let count = random.pick(1...(order.count - 1))
+        let (victims, survivors) = (order.prefix(count), Array(order.dropFirst(count)))
+        lost = Set(victims.map(\.number))
+        timeline.trace("servers \(lost.sorted()) are lost")
+        for group in groups where needs(lost, group) {
+            guard let placement = state.placement(of: group) else {
+                world.history.noteLoss(survivors: survivors)
+                continue
+            }
+            let kept = survivors.filter { placement.wanted.servers.contains($0.number) }
+                .compactMap { $0.shard.host?.node.replica(of: group)?.log.highWatermark }
+            world.records.noteLoss(of: group, from: kept.max() ?? .zero)
+            world.offsets.noteLoss(of: group)
+        }
+        for victim in victims {
+            victim.machine.isLost = true
+            victim.machine.isWanted = false
+            world.crash(victim.machine, .powerCut, downFor: 0)
+        }
+    }
+
+    // MARK: Repairs
+
+    /// Carries drains and recoveries through, twice a second.
+    func keepUp() {
+        timeline.after(500) { [self] in keepUp() }
+        let dead = world.deadServers
+        if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {
+            return recover(without: lost.union(dead))
+        }
+        let hasOpen = state.servers.contains { $0.mode == .open && !dead.contains($0.number) }
+        for server in state.servers {
+            let isDead = dead.contains(server.number)
+            if server.mode == .draining, isDead || hasOpen {
+                guard isDue("remove \(server.number)", every: 1000) else { continue }
+                world.request("remove server \(server.number)", &random) { node, done in
+                    node.servers.remove(server.number, then: done)
+                }
+            } else if isDead {
+                if isDue("drain", every: 1000) { setMode(.draining, of: server.number, &random) }
+            } else if server.mode != .open, world.isCalm {
+                setMode(.open, of: server.number, &random)
+            }
+        }
+        // A removed server runs on for a while.
+        for process in world.running where process.hasPeers && state.clusterID != nil {
+            guard state.server(process.number) == nil, random.happens(percent: 30) else { continue }
+            world.switchOff(process.machine)
+        }
+    }
+
+    private func isDue(_ repair: String, every pause: Int64) -> Bool {
+        guard timeline.now >= nextRepair[repair] ?? 0 else { return false }
+        nextRepair[repair] = timeline.now + pause
+        return true
+    }
+
+    private func recover(without servers: Set<UInt32>) {
+        guard isDue("recover", every: 3000) else { return }
+        lost = servers
+        world.request("recover without \(servers.sorted())", &random) { node, done throws(Fault) in
+            try node.recovery.recover(without: servers, then: done)
+        } reply: { [self] (result: Result<ClusterLosses, Fault>) in
+            guard case .success = result, lost == servers else { return }
+            timeline.mark(.recovered)
+            lost = []
+            timeline.after(0) { [self] in bringBackLostMachines() }
+        }
+    }
+
+    /// One lost server may come back with its data for a while; then the machines get empty disks.
+    private func bringBackLostMachines() {
+        let machines = world.machines.filter(\.isLost)
+        let returns = !machines.isEmpty && random.happens(percent: 50)
+        if returns {
+            timeline.mark(.lostServerReturned)
+            world.switchOn(random.pick(machines))
+        }
+        timeline.after(returns ? 2000 : 0) { [self] in
+            for machine in machines where machine.isLost {
+                world.switchOff(machine)
+                machine.replaceDisk(seed: random.next())
+                if random.happens(percent: 70) { world.switchOn(machine) }
+            }
+        }
+    }
+
+    /// Whether no recovery is under way.
+    var isIdle: Bool { lost.isEmpty && !world.machines.contains(where: \.isLost) }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import SimulationCore
+
+/// Creates, configures and deletes topics, at random servers.
+struct TopicOperator {
+    let world: World
+    var random: SplitMix64
+
+    private static let names = ["t0", "t1", "t2"]
+
+    /// Sends a request to a random server; `then` runs if it succeeds.
+    private mutating func request<Value>(
+        _ name: String,
+        _ operation: @escaping (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
+        then succeed: @escaping () -> Void = {}
+    ) {
+        world.request(name, &random, operation) { if case .success = $0 { succeed() } }
+    }
+
+    /// The name of a topic, which usually exists.
+    private mutating func topic() -> String {
+        let existing = Self.names.filter { world.history.state.topic($0) != nil }
+        return random.pick(existing.isEmpty ? Self.names : existing)
+    }
+
+    /// A value that hardly any other request has, so that a change names its cause.
+    private mutating func value(of name: String) -> String {
+        let salt = random.pick(0...499)
+        return switch name {
+        case "retention.ms":
+            random.pick(["-1", "\(500 + salt)", "\(1500 + salt)", "\(3_600_000 + salt)"])
+        case "retention.bytes": random.pick(["-1", "-1", "\(300 + salt)"])
+        case "segment.ms": "\(1000 + salt)"
+        case "replicas": random.pick(["auto", "1", "2", "3", "5"])
+        case "durability":
+            world.plan.relaxesDurability ? random.pick(["fsync", "os", "interval(200)"]) : "fsync"
+        default: "\(100_000 + salt)"
+        }
+    }
+
+    private mutating func settingName() -> String {
+        random.pick([
+            "retention.ms", "retention.ms", "retention.ms", "retention.bytes", "segment.ms",
+            "max.message.bytes", "durability", "replicas",
+        ])
+    }
+
+    mutating func create(_ given: String? = nil) {
+        let (name, count) = (given ?? random.pick(Self.names), random.pick([1, 1, 2, 3, 6]))
+        var settings: [TopicOverride] = []
+        for name in ["retention.ms", "segment.ms", "durability"] where random.happens(percent: 40) {
+            settings.append(TopicOverride(name: name, value: value(of: name)))
+        }
+        let replicas: ReplicaCount = random.pick([
+            .auto, .auto, .auto, .fixed(1), .fixed(2), .fixed(3),
+        ])
+        request("create \(name)") { [settings] node, done throws(Fault) in
+            try node.topics.create(
+                name, partitionCount: count, settings: settings, replicas: replicas, then: done)
+        }
+    }
+
+    /// Changes several settings of one topic, each by a request of its own.
+    mutating func configure(count: Int) {
+        let topic = topic()
+        for _ in 0..<count {
+            let name = settingName()
+            let value = random.happens(percent: 15) ? nil : value(of: name)
+            let write = begin(topic, name, value)
+            request("configure \(topic) \(name)=\(value ?? "")") { node, done throws(Fault) in
+                try node.topics.configure(
+                    topic, set: value.map { [TopicOverride(name: name, value: $0)] } ?? [],
+                    reset: value == nil ? [name] : [], then: done)
+            } then: { [world] in
+                world.settings.acknowledge(write)
+            }
+        }
+    }
+
+    mutating func setDefaults() {
+        for name in ["retention.ms", "segment.ms"] where random.happens(percent: 70) {
+            let entry = TopicOverride(name: name, value: value(of: name))
+            let write = begin(nil, name, entry.value)
+            request("set the default \(name)=\(entry.value)") { node, done throws(Fault) in
+                try node.defaults.configure(set: [entry], reset: [], then: done)
+            } then: { [world] in
+                world.settings.acknowledge(write)
+            }
+        }
+    }
+
+    mutating func recreate() {
+        let name = topic()
+        let write = begin(name, nil, nil)
+        var next = TopicOperator(world: world, random: random.fork())
+        request("delete \(name)") { node, done in
+            node.topics.delete(name, then: done)
+        } then: { [world] in
+            world.settings.acknowledge(write)
+            world.timeline.after(next.random.time(0...300)) {
+                if !world.isCalm { next.create(name) }
+            }
+        }
+    }
+
+    mutating func addPartitions() {
+        let name = topic()
+        let count = min(
+            8, (world.history.state.topic(name)?.partitionCount ?? 0) + random.pick(1...2))
+        request("grow \(name)") { node, done throws(Fault) in
+            try node.topics.grow(name, to: count, then: done)
+        }
+    }
+
+    private func begin(_ topic: String?, _ name: String?, _ value: String?) -> SettingsLedger.Write
+    {
+        let write = SettingsLedger.Write(topic: topic, name: name, value: value)
+        world.settings.begin(write, in: world.history.state)
+        return write
+    }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// A computer with a disk and a configuration, on which a server may run.
+final class Machine {
+    enum Crash { case kill, powerCut }
+
+    let index: Int
+    let rack: String
+    var disk: SimulatedFileSystem
+    var process: ServerProcess?
+    /// Whether a server should run here: it is started again after each end.
+    var isWanted = false
+    var isStandalone = false
+    /// Whether the server founds a cluster instead of joining one.
+    var founds = false
+    /// Whether the disk counts as lost, so that nothing that its server does is checked.
+    var isLost = false
+    var topicDefaults = TopicDefaults()
+    var featureLevelMax = UInt16.max
+    /// The store on the disk, once it has asked for a place in the cluster.
+    var store: StoreID?
+    /// Milliseconds by which the wall clock is ahead.
+    var skew: Int64 = 0
+    /// The factor by which syncs take longer than usual.
+    var slowness: Int64 = 1
+    var isDiskFull = false
+    /// The crash that follows when the disk stops.
+    var plannedCrash: Crash?
+    var losesPowerAfterRemoval = false
+
+    init(_ index: Int, rack: String, seed: UInt64) {
+        self.index = index
+        self.rack = rack
+        disk = SimulatedFileSystem(seed: seed)
+    }
+
+    var name: String { "m\(index)" }
+
+    /// Leaves only a number of bytes free; `nil` makes room again.
+    func setFreeSpace(_ bytes: Int?) {
+        isDiskFull = bytes != nil
+        disk.faults.capacity = bytes.map { disk.usedSpace + UInt64($0) } ?? FaultPlan().capacity
+    }
+
+    /// Puts an empty disk in.
+    func replaceDisk(seed: UInt64) {
+        disk = SimulatedFileSystem(seed: seed)
+        (store, plannedCrash) = (nil, nil)
+        (founds, isLost, isDiskFull) = (false, false, false)
+    }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import SimulationCore
+
+/// The connections between servers. Each delivers in order, and loses what is in flight when it breaks.
+final class PeerNetwork {
+    /// A connection between two processes; each end learns of its loss at its own time.
+    final class Connection {
+        unowned let first: ServerProcess
+        unowned let second: ServerProcess
+        /// Whether nothing arrives any more.
+        fileprivate var isBroken = false
+        /// The arrival of the last message to each end.
+        fileprivate var arrivals: (first: Int64, second: Int64) = (0, 0)
+
+        fileprivate init(_ first: ServerProcess, _ second: ServerProcess) {
+            self.first = first
+            self.second = second
+        }
+
+        func peer(of process: ServerProcess) -> ServerProcess { process === first ? second : first }
+    }
+
+    /// The path between two machines.
+    private struct Path {
+        /// The number of faults that cut it.
+        var cutCount = 0
+        var delayedUntil: Int64 = 0
+        var isDialing = false
+        var connection: Connection?
+    }
+
+    /// The share of the messages between replicas that is lost, as in a full queue.
+    var lossPercent = 0
+
+    private let machines: [Machine]
+    private let timeline: Timeline
+    private let latency: Int64
+    private var random: SplitMix64
+    private var paths: [Path]
+
+    /// Milliseconds after which a server notices that the other end is silent.
+    private static let silence: ClosedRange<Int64> = 500...3000
+
+    init(_ machines: [Machine], _ timeline: Timeline, latency: Int64, random: SplitMix64) {
+        self.machines = machines
+        self.timeline = timeline
+        self.latency = latency
+        self.random = random
+        paths = Array(repeating: Path(), count: machines.count * machines.count)
+    }
+
+    private func place(_ one: Machine, _ other: Machine) -> Int {
+        min(one.index, other.index) * machines.count + max(one.index, other.index)
+    }
+
+    func isCut(_ one: Machine, _ other: Machine) -> Bool { paths[place(one, other)].cutCount > 0 }
+
+    // MARK: Connections
+
+    /// Dials where both ends want a connection, and closes the others.
+    func review() {
+        for one in machines where one.process != nil {
+            for other in machines[(one.index + 1)...] { review(one, other) }
+        }
+    }
+
+    private func review(_ one: Machine, _ other: Machine) {
+        let place = place(one, other)
+        guard ends(one, other) != nil else { return close(place, noticedAfter: 0...latency) }
+        guard paths[place].connection == nil, !paths[place].isDialing else { return }
+        paths[place].isDialing = true
+        timeline.after(random.time(1...250)) { [self] in
+            paths[place].isDialing = false
+            guard let (first, second) = ends(one, other) else { return }
+            let connection = Connection(first, second)
+            paths[place].connection = connection
+            first.peers.open(connection)
+            second.peers.open(connection)
+        }
+    }
+
+    /// The processes of two machines, if they can and want to be connected.
+    private func ends(_ one: Machine, _ other: Machine) -> (ServerProcess, ServerProcess)? {
+        guard !isCut(one, other), let first = one.process, let second = other.process,
+            first.wants(second), second.wants(first)
+        else { return nil }
+        return (first, second)
+    }
+
+    private func close(_ place: Int, noticedAfter delay: ClosedRange<Int64>) {
+        guard let connection = paths[place].connection else { return }
+        paths[place].connection = nil
+        connection.isBroken = true
+        for end in [connection.first, connection.second] {
+            end.after(random.time(delay)) { end.peers.close(connection) }
+        }
+    }
+
+    /// Closes the connections of a process that has ended.
+    func noteEnd(of process: ServerProcess, isSilent: Bool) {
+        for other in machines where other !== process.machine {
+            close(
+                place(process.machine, other), noticedAfter: isSilent ? Self.silence : 0...latency)
+        }
+    }
+
+    // MARK: Messages
+
+    /// Has an action run at the other end of a connection, when a message would arrive there.
+    func send(
+        over connection: Connection, from sender: ServerProcess, mayBeLost: Bool = false,
+        _ arrive: @escaping (ServerProcess) -> Void
+    ) {
+        guard !connection.isBroken, !(mayBeLost && random.happens(percent: lossPercent)) else {
+            return
+        }
+        let receiver = connection.peer(of: sender)
+        var time = max(
+            timeline.now + random.exponential(mean: latency),
+            paths[place(sender.machine, receiver.machine)].delayedUntil)
+        if receiver === connection.first {
+            time = max(time, connection.arrivals.first)
+            connection.arrivals.first = time
+        } else {
+            time = max(time, connection.arrivals.second)
+            connection.arrivals.second = time
+        }
+        timeline.after(time - timeline.now) { if !connection.isBroken { arrive(receiver) } }
+    }
+
+    // MARK: Faults
+
+    func cut(_ one: Machine, _ other: Machine) {
+        paths[place(one, other)].cutCount += 1
+        close(place(one, other), noticedAfter: Self.silence)
+    }
+
+    /// Ends one cut of a path.
+    func mend(_ one: Machine, _ other: Machine) {
+        paths[place(one, other)].cutCount -= 1
+        review()
+    }
+
+    func reset(_ one: Machine, _ other: Machine) {
+        close(place(one, other), noticedAfter: 0...20)
+        review()
+    }
+
+    func delay(_ one: Machine, _ other: Machine, until time: Int64) {
+        paths[place(one, other)].delayedUntil = time
+    }
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import SimulationCore
+
+/// One run: faults and requests, then a calm time in which the servers have to come to rest.
+struct ServersRun {
+    private let seed: UInt64
+    private let options: ServersOptions
+    private let world: World
+    private let cluster: ClusterOperator
+
+    /// Milliseconds in which the servers have to come to rest.
+    private static let calmMax: Int64 = 120_000
+    /// Milliseconds in which they have to adapt to a cut link.
+    private static let adaptionMax: Int64 = 15_000
+
+    init(seed: UInt64, options: ServersOptions) {
+        self.seed = seed
+        self.options = options
+        var random = SplitMix64(seed: seed)
+        let plan = ServersPlan(&random, serverCount: options.serverCount)
+        world = World(plan, timeline: Timeline(options), random: random.fork())
+        cluster = ClusterOperator(in: world)
+    }
+
+    private var plan: ServersPlan { world.plan }
+    private var timeline: Timeline { world.timeline }
+
+    func run() throws(RunFailure) -> ServersReport {
+        begin()
+        timeline.run(until: plan.duration)
+        timeline.trace("the faults end")
+        world.isCalm = true
+        Chaos.end(in: world)
+        comeToRest()
+        if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
+        if world.history.state.featureLevel == 3 { timeline.mark(.levelHeld) }
+        world.end()
+        timeline.report.time = timeline.now
+        guard let message = timeline.failure else { return timeline.report }
+        throw RunFailure(
+            seed: seed, seconds: Double(timeline.now) / 1000, event: timeline.report.events,
+            message: message, faultCount: plan.acts.count, leftOut: options.leftOut)
+    }
+
+    private func begin() {
+        let first = world.machines[0]
+        world.switchOn(first)
+        if let time = plan.foundingTime {
+            timeline.after(time) {
+                first.isStandalone = false
+                first.process?.stop(downFor: 10)
+            }
+        }
+        for machine in world.machines[1..<plan.serverCount] {
+            world.switchOn(machine, after: (plan.foundingTime ?? 0) + world.random.time(0...600))
+        }
+        for time in [world.random.time(100...600), world.random.time(600...1500)] {
+            var topics = TopicOperator(world: world, random: world.random.fork())
+            timeline.after(time) { topics.create() }
+        }
+        // The timeline keeps the clients.
+        for number in 0..<3 { _ = Producer(number, in: world) }
+        _ = Committer(in: world)
+        cluster.keepUp()
+        for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
+            timeline.after(act.time) {
+                timeline.trace("act \(number): \(act.kind)")
+                perform(act)
+            }
+        }
+    }
+
+    private func perform(_ act: PlannedFault<ActKind>) {
+        var random = SplitMix64(seed: act.seed)
+        var topics = TopicOperator(world: world, random: random)
+        switch act.kind {
+        case .create: topics.create()
+        case .configure: topics.configure(count: 1)
+        case .configureAtOnce: topics.configure(count: 3)
+        case .setDefaults: topics.setDefaults()
+        case .recreate: topics.recreate()
+        case .addPartitions: topics.addPartitions()
+        case .move: cluster.move(&random)
+        case .balance: cluster.balance(&random)
+        case .drain: cluster.setMode(.draining, &random)
+        case .maintenance: cluster.setMode(.maintenance, &random)
+        case .join: cluster.join(&random)
+        case .wipe: cluster.wipe(&random)
+        case .loseServers: cluster.loseServers(&random)
+        case .rollingRestart: cluster.restartAll(&random)
+        default:
+            var chaos = Chaos(world: world, random: random)
+            chaos.cause(act.kind)
+        }
+    }
+
+    /// Runs until a check passes, and fails if it does not within a time.
+    private func wait(
+        atMost limit: Int64, _ phase: String,
+        for check: (Convergence) throws(Convergence.Difference) -> Void
+    ) {
+        let deadline = timeline.now + limit
+        while timeline.failure == nil {
+            timeline.run(until: timeline.now + 500)
+            do throws(Convergence.Difference) {
+                return try check(Convergence(world))
+            } catch {
+                timeline.trace("waiting: \(error.text)")
+                if timeline.now >= deadline { timeline.fail("\(phase): \(error.text)") }
+            }
+        }
+    }
+
+    private func comeToRest() {
+        wait(atMost: Self.calmMax, "after the faults") {
+            convergence throws(Convergence.Difference) in
+            guard cluster.isIdle else {
+                throw Convergence.Difference(text: "a recovery does not end")
+            }
+            try convergence.checkRest()
+        }
+        if timeline.failure == nil { Convergence(world).checkContent() }
+    }
+
+    /// Cuts one link; its ends still have to name all leaders and get new producer ids.
+    private func probeCutLink() {
+        let ends = Array(world.running.shuffled(using: &world.random).prefix(2))
+        guard world.running.count >= 3 else { return }
+        timeline.trace("the link between \(ends.map(\.number)) is cut")
+        world.network.cut(ends[0].machine, ends[1].machine)
+        timeline.run(until: timeline.now + 4000)
+        var served: Set<UInt32> = []
+        for process in ends { allocateNewBlock(at: process) { served.insert(process.number) } }
+        wait(atMost: Self.adaptionMax, "with a cut link") {
+            convergence throws(Convergence.Difference) in
+            try convergence.checkLeaders(withoutLink: ends.map(\.number))
+            guard served.count < ends.count else { return }
+            throw Convergence.Difference(text: "a server gets no producer ids")
+        }
+        timeline.mark(.linkCutSurvived)
+    }
+
+    /// Allocates producer ids until the server has needed the controller for one.
+    private func allocateNewBlock(at process: ServerProcess, then finish: @escaping () -> Void) {
+        let known = world.history.state.producerIDsEnd
+        process.control.request("allocate") { node, done in
+            // Reserved ids come at once, and are used up here.
+            var isReserved = true
+            while isReserved {
+                isReserved = false
+                node.producerIDs.allocate { result in
+                    guard case .success(..<known) = result else { return done(result) }
+                    isReserved = true
+                }
+            }
+        } reply: { (result: Result<Int64, Fault>) in
+            guard case .success(let id) = result else {
+                return process.after(200) { allocateNewBlock(at: process, then: finish) }
+            }
+            world.records.noteProducerID(id)
+            finish()
+        }
+    }
+}

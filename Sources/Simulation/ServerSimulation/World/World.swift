@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import HostCore
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// The machines of a run, their network and the oracles; starts and ends the servers.
+final class World {
+    let plan: ServersPlan
+    let timeline: Timeline
+    let machines: [Machine]
+    let network: PeerNetwork
+    let history: MetadataHistory
+    let settings: SettingsLedger
+    let records: RecordLedger
+    let offsets: OffsetLedger
+    let replicas: ReplicaLedger
+    var random: SplitMix64
+    /// Whether the faults have ended.
+    var isCalm = false
+
+    /// Every process of the run: callbacks may outlive one.
+    private var processes: [ServerProcess] = []
+
+    /// The wall clock at the beginning.
+    static let epoch: Int64 = 1_700_000_000_000
+
+    init(_ plan: ServersPlan, timeline: Timeline, random: SplitMix64) {
+        var random = random
+        self.plan = plan
+        self.timeline = timeline
+        machines = plan.racks.enumerated().map { Machine($0, rack: $1, seed: random.next()) }
+        for machine in machines { Self.configure(machine, plan, &random) }
+        network = PeerNetwork(machines, timeline, latency: plan.latency, random: random.fork())
+        settings = SettingsLedger(timeline)
+        records = RecordLedger(timeline, skewMax: plan.skewMax)
+        offsets = OffsetLedger(timeline)
+        replicas = ReplicaLedger(timeline)
+        history = MetadataHistory(timeline)
+        self.random = random
+        history.observer = { [settings, records, replicas, machines] event, before, after in
+            if event != nil { settings.check(from: before, to: after) }
+            records.noteSettings(of: after, configured: machines[0].topicDefaults)
+            replicas.note(event, from: before, to: after)
+        }
+    }
+
+    private static func configure(
+        _ machine: Machine, _ plan: ServersPlan, _ random: inout SplitMix64
+    ) {
+        var defaults = TopicSettings()
+        defaults.segmentMilliseconds = 2000
+        if plan.defaultsDiffer {
+            defaults.segmentMilliseconds += Int64(machine.index)
+            defaults.retentionMilliseconds = random.pick([-1, -1, 1500])
+        }
+        machine.topicDefaults = TopicDefaults(defaults)
+        machine.featureLevelMax = plan.featureLevelMax
+        machine.skew = random.time(-plan.skewMax...plan.skewMax)
+        machine.founds = machine.index == 0
+        machine.isStandalone = machine.index == 0 && plan.isStandalone
+    }
+
+    /// The servers that clients can reach.
+    var running: [ServerProcess] { machines.compactMap { $0.isLost ? nil : $0.process } }
+
+    func process(of server: UInt32) -> ServerProcess? { running.first { $0.number == server } }
+
+    /// The machine with the store of a member; `nil` if its disk is lost.
+    func machine(of server: ClusterState.Server) -> Machine? {
+        machines.first { $0.store == server.store && !$0.isLost }
+    }
+
+    /// The members whose disks are lost.
+    var deadServers: Set<UInt32> {
+        Set(history.state.servers.filter { machine(of: $0) == nil }.map(\.number))
+    }
+
+    /// Sends an operator's request to a random server, if any runs.
+    func request<Value>(
+        _ name: String, _ random: inout SplitMix64,
+        _ operation: @escaping (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void,
+        reply: @escaping Completion<Value> = { _ in }
+    ) {
+        guard !running.isEmpty else { return }
+        let process = random.pick(running)
+        process.trace("is asked to \(name)")
+        process.control.request(name, operation) { [timeline] result in
+            if case .success = result { timeline.report.changes += 1 }
+            reply(result)
+        }
+    }
+
+    // MARK: Starting
+
+    /// Has a server run on a machine from now on.
+    func switchOn(_ machine: Machine, after delay: Int64 = 0) {
+        machine.isWanted = true
+        timeline.after(delay) { [self] in start(machine) }
+    }
+
+    private func start(_ machine: Machine) {
+        guard machine.isWanted, machine.process == nil else { return }
+        attempt(on: machine) { () throws(Fault) in
+            let lock = try DataDirectory.lock("/data", on: machine.disk)
+            defer { _ = lock }
+            let id = StoreID(rawValue: UInt128(random.next()) << 64 | UInt128(random.next()))
+            let directory = try DataDirectory("/data", on: machine.disk, newID: id)
+            machine.store = directory.storeID
+            var membership = try directory.readMembership()
+            if membership == nil, !machine.isStandalone {
+                guard machine.founds else { return askForAdmission(of: machine, directory) }
+                membership = StoreMembership(
+                    cluster: directory.storeID, server: ClusterState.founder)
+            }
+            try launch(on: machine, directory, membership)
+        }
+    }
+
+    private func launch(
+        on machine: Machine, _ directory: DataDirectory, _ membership: StoreMembership?,
+        peers: [PeerServer]? = nil
+    ) throws(Fault) {
+        var membership = membership
+        if let start = membership?.start {
+            membership?.start = StartID(incarnation: start.incarnation + 1, mark: random.next())
+        }
+        if let membership { try directory.write(membership) }
+        let process = ServerProcess(on: machine, in: self, directory, membership)
+        processes.append(process)
+        do throws(Fault) {
+            try process.open(peers: peers)
+        } catch {
+            process.end()
+            throw error
+        }
+        machine.process = process
+        network.review()
+    }
+
+    /// Runs a part of a start, and starts again later if the disk was full or has stopped.
+    private func attempt(on machine: Machine, _ body: () throws(Fault) -> Void) {
+        do throws(Fault) {
+            try body()
+            guard machine.disk.isStopped else { return }
+        } catch {
+            guard machine.disk.isStopped || machine.isDiskFull else {
+                return timeline.fail("\(machine.name) does not start: \(error)")
+            }
+        }
+        timeline.mark(.startFailed)
+        crash(machine, .kill, downFor: 300)
+    }
+
+    private func askForAdmission(of machine: Machine, _ directory: DataDirectory) {
+        let store = directory.storeID
+        var isOver = false
+        let finish: Completion<[UInt8]> = { [self] result in
+            guard !isOver, machine.store == store, machine.process == nil, machine.isWanted else {
+                return
+            }
+            isOver = true
+            guard case .success(let bytes) = result,
+                let state = AdmitCall.Response(decoding: bytes)?.state,
+                let cluster = state.clusterID,
+                let own = state.servers.first(where: { $0.store == store })
+            else { return timeline.after(random.time(100...700)) { [self] in start(machine) } }
+            attempt(on: machine) { () throws(Fault) in
+                // An earlier request of this machine may have been granted meanwhile.
+                let membership =
+                    try directory.readMembership()
+                    ?? StoreMembership(cluster: cluster, server: own.number)
+                try launch(on: machine, directory, membership, peers: state.peers(of: store))
+            }
+        }
+        let unreachable = Fault(.unreachable, "no member answers")
+        let members = running.filter { $0.hasPeers && !network.isCut(machine, $0.machine) }
+        guard !members.isEmpty else { return finish(.failure(unreachable)) }
+        let call = AdmitCall(
+            store: store, name: machine.name, start: machine.announcement(.admission))
+        random.pick(members).control.answer(AdmitCall.kind.rawValue, call.encoded) {
+            [timeline] result in
+            timeline.after(1) { finish(result) }
+        }
+        timeline.after(3000) { finish(.failure(unreachable)) }
+    }
+
+    // MARK: Ending
+
+    /// Ends a machine's server at once, and starts it again if it is wanted.
+    func crash(_ machine: Machine, _ crash: Machine.Crash, downFor pause: Int64) {
+        let crash = machine.disk.isStopped && crash == .kill ? machine.plannedCrash ?? crash : crash
+        timeline.trace("\(machine.name): \(crash)")
+        if machine.disk.isStopped { timeline.mark(.crashInFileCall) }
+        if let process = machine.process {
+            machine.process = nil
+            network.noteEnd(of: process, isSilent: crash == .powerCut)
+            process.end()
+        }
+        machine.plannedCrash = nil
+        machine.disk.crashAfter(calls: nil)
+        switch crash {
+        case .kill: machine.disk.crashKeepingCache()
+        case .powerCut:
+            machine.disk.crash()
+            records.notePowerCut(of: machine.index)
+        }
+        timeline.after(pause) { [self] in start(machine) }
+    }
+
+    /// Ends a machine's server for good.
+    func switchOff(_ machine: Machine) {
+        machine.isWanted = false
+        crash(machine, .kill, downFor: 0)
+    }
+
+    /// Releases everything that refers to this world.
+    func end() {
+        for machine in machines {
+            timeline.report.digest.mix(machine.disk.effectsDigest)
+            machine.process = nil
+        }
+        for process in processes { process.end() }
+        timeline.clear()
+    }
+}
+
+extension Machine {
+    /// The description of a start of the machine's server.
+    func announcement(_ start: StartID) -> ServerStart {
+        ServerStart(
+            incarnation: start.incarnation, mark: start.mark, peersAddress: name + ":1",
+            grpcAddress: name + ":2", kafkaAddress: "", rack: rack, release: "1",
+            featureLevel: start == .admission
+                ? min(ClusterState.knownLevel, featureLevelMax) : ClusterState.knownLevel)
+    }
+}

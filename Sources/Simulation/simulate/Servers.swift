@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ServerSimulation
+import SimulationCore
+
+/// Runs simulated clusters of whole servers.
+struct Servers: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Run whole servers under faults and administrative changes, and check them.",
+        discussion: """
+            With --seed one cluster, again and exactly; otherwise a hunt over fresh seeds, whose \
+            first one is printed.
+
+            A failing seed is shrunk by leaving acts out, and printed with its last 200 events.
+            """)
+
+    @Option(help: "The one seed to run.")
+    var seed: UInt64?
+
+    @Option(help: "How many seeds to run.")
+    var runs: UInt64 = 100
+
+    @Option(help: "The first seed of a hunt; drawn at random if not given.")
+    var first: UInt64?
+
+    @Option(help: "How many servers at the beginning, 1 to 6; drawn by each seed if not given.")
+    var servers: Int?
+
+    @Option(help: "How many processes hunt at the same time.")
+    var jobs = 2
+
+    @Option(
+        help: "Numbers of acts to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
+    var leaveOut = FaultNumbers()
+
+    @Flag(help: "Print each event.")
+    var verbose = false
+
+    @Flag(help: "Report a failing seed as it is, without leaving acts out.")
+    var noShrink = false
+
+    @Option(help: .hidden)
+    var step: UInt64 = 1
+
+    @Flag(help: .hidden)
+    var worker = false
+
+    func validate() throws {
+        try validateRuns()
+        guard servers.map((1...6).contains) ?? true else {
+            throw ValidationError("--servers must be 1 to 6")
+        }
+    }
+
+    func run() throws { try runSeeds() }
+}
+
+extension Servers: SeededCommand {
+    typealias Simulator = ServersSimulator
+
+    static let faults = "acts"
+
+    var arguments: [String] { ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) }
+
+    var options: [ServersOptions] {
+        var options = ServersOptions()
+        options.serverCount = servers
+        options.leftOut = leaveOut.numbers
+        return [options]
+    }
+
+    func line(of report: ServersReport) -> String {
+        "\(report.time / 1000) s, \(report.records) records, \(report.commits) offset commits, "
+            + "\(report.changes) changes"
+    }
+
+    func summary(of total: ServersReport, seconds: Double) -> [String] {
+        let never = total.marks.missing.map { "\($0)" }
+        return [
+            never.isEmpty ? "every mark was hit" : "never hit: \(never)",
+            "\(runs) runs, \(total.events) events, simulated \(line(of: total)), \(Int(seconds)) s, "
+                + "digest \(String(total.digest, radix: 16))",
+        ]
+    }
+}
