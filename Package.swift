@@ -451,10 +451,10 @@ let package = Package(
         tests(
             "Server/BrokerRuntimeTests",
             [
-                "TestSupport", "BrokerSupport", "BrokerRuntime", "Traces", "Meters", "GroupCore",
-                "ClusterCore", "AccessCore", "Replication", "RaftCore", "CommitLog",
-                "SimulatedDisk", "PosixDisk", "Disk", "Compression", "Records", "Faults", "Bytes",
-                logging,
+                "TestSupport", "BrokerSupport", "BrokerRuntime", "Coordinators", "PartitionRuntime",
+                "Traces", "Meters", "ControlCore", "HostCore", "GroupCore", "ClusterCore",
+                "AccessCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "PosixDisk",
+                "Disk", "Threading", "Compression", "Records", "Faults", "Bytes", logging,
             ]),
         tests(
             "Server/AgentTests",
@@ -471,9 +471,9 @@ let package = Package(
             "Protocols/KafkaServiceTests",
             [
                 "TestSupport", "BrokerSupport", "KafkaService", "KafkaProtocol", "Sasl",
-                "BrokerRuntime", "Traces", "GroupCore", "ClusterCore", "AccessCore", "CommitLog",
-                "SimulatedDisk", "Disk", "Compression", "Records", "Faults", "Bytes", crypto,
-                nioCore, nioEmbedded, logging,
+                "BrokerRuntime", "PartitionRuntime", "Traces", "GroupCore", "ClusterCore",
+                "AccessCore", "CommitLog", "SimulatedDisk", "Disk", "Threading", "Compression",
+                "Records", "Faults", "Bytes", crypto, nioCore, nioEmbedded, logging,
             ]),
         tests("Protocols/LogAPITests", ["LogAPI", "Records", swiftProtobuf]),
         tests(

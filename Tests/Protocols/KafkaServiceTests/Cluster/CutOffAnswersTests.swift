@@ -7,39 +7,32 @@ import Testing
 
 @testable import BrokerRuntime
 @testable import KafkaService
+@testable import PartitionRuntime
 
 @Suite("A server that is cut off from its cluster", .timeLimit(.minutes(10)))
 struct CutOffAnswersTests {
     typealias Logs = ClusterFixture.Logs
 
     /// Runs a test while the log thread stands still, which would undo what the test sets.
-    ///
-    /// An element in the queue lets the thread go on.
     private func withStillBroker(
-        _ body: (AdminFixture, BlockingQueue<Void>) async throws -> Void
+        _ body: (AdminFixture, StillLogThread) async throws -> Void
     ) async throws {
         let fixture = AdminFixture(try await ClusterFixture.open())
-        let (reached, gate) = (BlockingQueue<Void>(), BlockingQueue<Void>())
-        fixture.broker.threads.queue.push(
-            .run { _ in
-                reached.push(())
-                _ = gate.takeOne()
-            })
-        _ = reached.takeOne()
+        let thread = await StillLogThread(of: fixture.broker)
         do {
-            try await body(fixture, gate)
+            try await body(fixture, thread)
         } catch {
-            gate.push(())
+            thread.resume()
             await fixture.broker.close()
             throw error
         }
-        gate.push(())
+        thread.resume()
         await fixture.broker.close()
     }
 
     @Test("tells no end of a partition unless its leadership is confirmed")
     func end() async throws {
-        try await withStillBroker { fixture, gate in
+        try await withStillBroker { fixture, thread in
             let partition = try fixture.broker.partition("logs", Logs.new)
             partition.setLeading(inTerm: partition.term)
             var request = ListOffsetsRequest()
@@ -59,7 +52,7 @@ struct CutOffAnswersTests {
                 isAnswered.load(ordering: .acquiring)
                     || partition.published.withLock { !$0.unconfirmed.isEmpty }
             }
-            gate.push(())
+            thread.resume()
             #expect(
                 try await answer.topics.first?.partitions.map(\.errorCode)
                     == [.notLeaderOrFollower])
@@ -69,7 +62,7 @@ struct CutOffAnswersTests {
     @Test("names the other servers and what they lead, since clients may reach them")
     func others() async throws {
         try await withStillBroker { fixture, _ in
-            fixture.broker.threads.cluster.controllers = [1, 2]
+            fixture.broker.view.observe([.report(.controllers([1, 2]))])
             fixture.broker.disconnected(from: 2)
             #expect(!fixture.broker.reachesCluster)
             var request = MetadataRequest()

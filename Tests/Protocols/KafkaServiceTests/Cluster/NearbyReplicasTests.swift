@@ -8,6 +8,7 @@ import Testing
 
 @testable import BrokerRuntime
 @testable import KafkaService
+@testable import PartitionRuntime
 
 @Suite("Consumers that name their rack", .timeLimit(.minutes(10)))
 struct NearbyReplicasTests {
@@ -24,23 +25,15 @@ struct NearbyReplicasTests {
     }
 
     /// Runs a test while the log thread stands still, so that it changes nothing of what the test sets.
-    ///
-    /// An element in the queue makes it go on.
     private func withStillListener(
         _ settings: KafkaSettings = settings(),
-        _ body: (KafkaListener, Broker, BlockingQueue<Void>) async throws -> Void
+        _ body: (KafkaListener, Broker, StillLogThread) async throws -> Void
     ) async throws {
         try await withListener(for: ClusterFixture.open(), settings) { listener, broker in
             _ = try await broker.partition("logs", Logs.here).append(BrokerBatch.one)
-            let (reached, gate) = (BlockingQueue<Void>(), BlockingQueue<Void>())
-            defer { gate.push(()) }
-            broker.threads.queue.push(
-                .run { _ in
-                    reached.push(())
-                    _ = gate.takeOne()
-                })
-            _ = reached.takeOne()
-            try await body(listener, broker, gate)
+            let thread = await StillLogThread(of: broker)
+            defer { thread.resume() }
+            try await body(listener, broker, thread)
         }
     }
 
@@ -149,7 +142,7 @@ struct NearbyReplicasTests {
 
     @Test("and all others keep their position if a leader is cut off that knows fewer records")
     func cutOff() async throws {
-        try await withStillListener { listener, broker, gate in
+        try await withStillListener { listener, broker, thread in
             let partition = try broker.partition("logs", Logs.new)
             partition.setLeading(inTerm: partition.term)
             try await KafkaTestClient.connect(to: listener) { session in
@@ -158,7 +151,7 @@ struct NearbyReplicasTests {
                 while partition.published.withLock({ $0.unconfirmed.isEmpty }) {
                     await Task.yield()
                 }
-                gate.push(())
+                thread.resume()
                 let response: FetchResponse = try await session.answer(.fetch, 11, correlation)
                 #expect(try ProduceFetchTests.row(response).errorCode == .notLeaderOrFollower)
             }
