@@ -88,7 +88,15 @@ enum ClusterText {
                   try: \(Listing.printable(problem.remedy))
 
                 """
-            }.joined()
+            }.joined() + level(of: status)
+    }
+
+    private static func level(of status: ClusterStatus) -> String {
+        guard status.featureLevel > 0 else { return "" }
+        let holders = status.featureLevelHolders
+        let list = holders.map(String.init).joined(separator: ", ")
+        let hold = holders.isEmpty ? "" : ", held by server\(holders.count == 1 ? "" : "s") \(list)"
+        return "feature level \(status.featureLevel)\(hold)\n"
     }
 
     static func json(of status: ClusterStatus) -> String {
@@ -108,6 +116,8 @@ enum ClusterText {
             .init("partitions", .number(status.partitionCount)),
             .init("leaderless_partitions", .number(status.leaderlessCount)),
             .init("under_replicated_partitions", .number(status.underReplicatedCount)),
+            .init("feature_level", .number(status.featureLevel)),
+            .init("feature_level_held_by", .array(status.featureLevelHolders.map { .number($0) })),
             .init("problems", .array(problems)),
         ]).text + "\n"
     }

@@ -31,6 +31,11 @@ public struct ClusterStatus: Sendable, Hashable {
     public let leaderlessCount: Int
     /// The number of partitions that have fewer replicas with all records than they should.
     public let underReplicatedCount: Int
+    /// The feature level that the cluster uses; 0 for a standalone server and from an earlier release.
+    public internal(set) var featureLevel = 0
+    /// The numbers of the servers that keep the level from rising, by their release or by
+    /// `cluster.feature_level_max`.
+    public internal(set) var featureLevelHolders: [Int] = []
 }
 
 /// A server of a cluster.

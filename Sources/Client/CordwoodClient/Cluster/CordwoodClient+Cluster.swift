@@ -21,7 +21,9 @@ extension CordwoodClient {
             },
             serverCount: Int(answer.servers), partitionCount: Int(answer.partitions),
             leaderlessCount: Int(answer.leaderlessPartitions),
-            underReplicatedCount: Int(answer.underReplicatedPartitions))
+            underReplicatedCount: Int(answer.underReplicatedPartitions),
+            featureLevel: Int(answer.featureLevel),
+            featureLevelHolders: answer.featureLevelHeldBy.map(Int.init))
     }
 
     /// Lists the servers of the cluster, by number.

@@ -30,6 +30,12 @@ extension ClusterState {
     /// The highest feature level that this release knows.
     public static let knownLevel = epochLevel
 
+    /// The servers that keep the feature level below ``knownLevel``, ascending.
+    public var levelHolders: [UInt32] {
+        guard featureLevel < Self.knownLevel else { return [] }
+        return servers.filter { $0.start?.featureLevel ?? 0 <= featureLevel }.map(\.number)
+    }
+
     /// The most servers of a cluster.
     public static let serversMax = 1000
 

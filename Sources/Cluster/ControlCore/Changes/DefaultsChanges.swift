@@ -4,7 +4,6 @@ package import ClusterCore
 package import Faults
 internal import Records
 
-
 /// Changes the topic defaults of a cluster.
 ///
 /// The event replaces all defaults, so only the controller proposes it, one change at a time and from
@@ -15,7 +14,10 @@ package final class DefaultsChanges {
     private let metadata: MetadataLog
     private let gate: FeatureGate
 
-    init(_ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog, _ gate: FeatureGate) {
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
+        _ gate: FeatureGate
+    ) {
         self.gate = gate
         self.context = context
         self.proposals = proposals

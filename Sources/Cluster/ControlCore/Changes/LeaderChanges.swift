@@ -5,7 +5,6 @@ package import Faults
 internal import HostCore
 internal import Replication
 
-
 /// Transfers of leadership that operators ask for, and those before a server stops.
 package final class LeaderChanges {
     /// Milliseconds until a transfer counts as failed.
@@ -60,7 +59,11 @@ package final class LeaderChanges {
         var groups: [GroupID]?
         transferred = []
         context.ask(.handOver) { result in
-            if case .success(let response) = result { groups = response.transfers } else { groups = [] }
+            if case .success(let response) = result {
+                groups = response.transfers
+            } else {
+                groups = []
+            }
         }
         context.wait(atMost: milliseconds) { [self] in
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
@@ -74,7 +77,9 @@ package final class LeaderChanges {
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(TransferCall.self) { [context] call, _, completion in
-            context.ask(.transfer(call.group, to: call.heir)) { completion($0.map { _ in NoContent() }) }
+            context.ask(.transfer(call.group, to: call.heir)) {
+                completion($0.map { _ in NoContent() })
+            }
         }
     }
 }

@@ -3,7 +3,6 @@
 internal import ClusterCore
 internal import Faults
 
-
 /// Gives out producer ids that are never reused.
 ///
 /// Ids are reserved durably in blocks; the rest of a block is lost when the server stops.

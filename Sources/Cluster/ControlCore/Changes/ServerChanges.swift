@@ -4,7 +4,6 @@ package import ClusterCore
 package import Faults
 internal import HostCore
 
-
 /// Changes of servers and placements that operators ask for.
 package final class ServerChanges {
     private let context: ControlContext
@@ -67,7 +66,8 @@ package final class ServerChanges {
 
     /// Moves a partition to other servers, the first of which should lead.
     package func move(
-        _ name: String, _ number: Int, to servers: [UInt32], then completion: @escaping Completion<Void>
+        _ name: String, _ number: Int, to servers: [UInt32],
+        then completion: @escaping Completion<Void>
     ) {
         propose(then: completion) { [self] _ throws(Fault) in
             let topic = try context.view.topic(name, hasPeers: true)
@@ -128,11 +128,14 @@ package final class ServerChanges {
     /// Throws if something would stop while a server is away.
     private func checkMaintenance(of number: UInt32, in state: ClusterState) throws(Fault) {
         let silent = context.view.silent
-        let away = silent.union(state.servers.filter { $0.mode == .maintenance }.map(\.number) + [number])
+        let away = silent.union(
+            state.servers.filter { $0.mode == .maintenance }.map(\.number) + [number])
         try state.checkMajorities(without: away, of: number)
         let voters = context.view.controllers
-        guard !voters.contains(number) || 2 * voters.count(where: away.contains) < voters.count else {
-            throw Fault(.invalidArgument, "without server \(number) the cluster could not be changed")
+        guard !voters.contains(number) || 2 * voters.count(where: away.contains) < voters.count
+        else {
+            throw Fault(
+                .invalidArgument, "without server \(number) the cluster could not be changed")
         }
         // Until a move is over, its group may have fewer members than the state says.
         let isMoving = state.topics.lazy.flatMap(\.placements).contains { placement in

@@ -6,7 +6,6 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-
 /// Creates, grows, configures and deletes topics.
 ///
 /// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
@@ -42,10 +41,12 @@ package final class TopicChanges {
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
             try state.checkIsNew(name)
             let id = TopicID(high: context.random.next(), low: context.random.next())
-            var topic = ClusterState.Topic(id: id, name: name, partitionCount: count, overrides: overrides)
+            var topic = ClusterState.Topic(
+                id: id, name: name, partitionCount: count, overrides: overrides)
             let partitions = try place(&topic, asked: replicas)
             return (
-                topic, .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
+                topic,
+                .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
             )
         }
     }
@@ -60,8 +61,11 @@ package final class TopicChanges {
         let partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
         // With one server a client has no choice, so its number says nothing about later.
         let state = context.state
-        if replicas != .auto, state.servers.count > 1, state.featureLevel >= ClusterState.movingLevel {
-            let setting = TopicOverride(name: ClusterState.Topic.replicasSetting, value: replicas.text)
+        if replicas != .auto, state.servers.count > 1,
+            state.featureLevel >= ClusterState.movingLevel
+        {
+            let setting = TopicOverride(
+                name: ClusterState.Topic.replicasSetting, value: replicas.text)
             topic.overrides = try topic.overrides.changed(set: [setting], reset: [])
         }
         try TopicChecks.check(topic.overrides, voterCount: partitions[0].voters.count)
@@ -90,11 +94,14 @@ package final class TopicChanges {
             let before = topic.partitionCount
             guard count > before else {
                 throw Fault(
-                    .invalidPartitionCount, "\(name) has \(before) partitions, and \(count) is not more")
+                    .invalidPartitionCount,
+                    "\(name) has \(before) partitions, and \(count) is not more")
             }
             let partitions = try choose(topic.replicaCount, count: count - before, for: name)
             topic.partitionCount = count
-            return (topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions))
+            return (
+                topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions)
+            )
         }
     }
 
@@ -127,7 +134,9 @@ package final class TopicChanges {
     /// Deletes a topic with its records.
     ///
     /// - Parameter id: The id that the topic must have; `nil` for any.
-    package func delete(_ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>) {
+    package func delete(
+        _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
+    ) {
         let decide: Proposals.Decision = { [self] state throws(Fault) in
             let topic = try changeable(name)
             if let id, topic.id != id {
@@ -140,7 +149,9 @@ package final class TopicChanges {
             let terms = topic.placements.indices.compactMap { number in
                 context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term.rawValue
             }
-            return [.topic(.delete(id: topic.id, lastTerm: max(topic.initialTerm, terms.max() ?? 0)))]
+            return [
+                .topic(.delete(id: topic.id, lastTerm: max(topic.initialTerm, terms.max() ?? 0)))
+            ]
         }
         proposals.submit(decide, then: finishing(completion))
     }
@@ -160,8 +171,10 @@ package final class TopicChanges {
                 result.map { _ in
                     guard let expected else { preconditionFailure("a success without a decision") }
                     // Another server may have deleted the topic meanwhile.
-                    let topic = validateOnly ? expected : context.state.topic(id: expected.id) ?? expected
-                    return AppliedTopic(topic: topic, settings: context.topicDefaults.settings(of: topic))
+                    let topic =
+                        validateOnly ? expected : context.state.topic(id: expected.id) ?? expected
+                    return AppliedTopic(
+                        topic: topic, settings: context.topicDefaults.settings(of: topic))
                 })
         }
     }
@@ -170,7 +183,8 @@ package final class TopicChanges {
     private func changeable(_ name: String) throws(Fault) -> ClusterState.Topic {
         let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
         guard !TopicName.isInternal(name) else {
-            throw Fault(.invalidTopicName, "\(name) is the server's own topic, which only it changes")
+            throw Fault(
+                .invalidTopicName, "\(name) is the server's own topic, which only it changes")
         }
         return topic
     }

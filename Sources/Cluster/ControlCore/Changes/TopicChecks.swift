@@ -4,7 +4,6 @@ package import ClusterCore
 package import Faults
 internal import HostCore
 
-
 /// Checks of new topics and of changes to topics that depend on the servers.
 struct TopicChecks {
     private let context: ControlContext
@@ -12,7 +11,8 @@ struct TopicChecks {
     init(_ context: ControlContext) { self.context = context }
 
     /// Throws if a server may open too few files for new partitions.
-    func checkFit(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault) {
+    func checkFit(_ partitions: [ReplicaSet], of name: String, on loads: [ServerLoad]) throws(Fault)
+    {
         for load in loads {
             let added = partitions.count { $0.servers.contains(load.number) }
             let most =
@@ -24,7 +24,8 @@ struct TopicChecks {
                 .invalidPartitionCount,
                 "\(name) would add \(added) replicas to server \(load.number), which has room for "
                     + "\(max(0, most - load.replicaCount)): its limit of open files allows \(most) in all",
-                hint: "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
+                hint:
+                    "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
                     + "restart it.")
         }
     }
@@ -37,7 +38,8 @@ struct TopicChecks {
             throw Fault(
                 .invalidSetting,
                 "max.message.bytes cannot be \(bytes): limits.record of this server is \(limit)",
-                hint: "Raise limits.record in the server's settings and restart it, or ask for less.")
+                hint:
+                    "Raise limits.record in the server's settings and restart it, or ask for less.")
         }
     }
 
@@ -87,7 +89,9 @@ extension ClusterView {
     func topic(_ name: String, hasPeers: Bool) throws(Fault) -> ClusterState.Topic {
         // Only valid names are looked up: `String` equality takes U+212A for `K`.
         try TopicName.check(name)
-        guard let topic = state.topic(name) else { throw absence(ofTopic: name, hasPeers: hasPeers) }
+        guard let topic = state.topic(name) else {
+            throw absence(ofTopic: name, hasPeers: hasPeers)
+        }
         return topic
     }
 
@@ -98,8 +102,11 @@ extension ClusterView {
         } catch {
             return error
         }
-        guard hasPeers, !hasJoined else { return Fault(.topicNotFound, "there is no topic \(name)") }
+        guard hasPeers, !hasJoined else {
+            return Fault(.topicNotFound, "there is no topic \(name)")
+        }
         return Fault(
-            .unreachable, "the server has not heard yet whether there is a topic \(name) in its cluster")
+            .unreachable,
+            "the server has not heard yet whether there is a topic \(name) in its cluster")
     }
 }

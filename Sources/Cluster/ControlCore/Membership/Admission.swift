@@ -5,7 +5,6 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-
 /// Admits new servers; any member takes their requests.
 struct Admission {
     /// Milliseconds of silence before a new server may take a place: longer than most restarts.
@@ -24,7 +23,8 @@ struct Admission {
             admit(call) { result in
                 // Reports name a refusal that does not pass by itself.
                 switch result {
-                case .success: context.publish(.admission(call.store, name: call.name, refusal: nil))
+                case .success:
+                    context.publish(.admission(call.store, name: call.name, refusal: nil))
                 case .failure(let fault) where !fault.code.isRetryable:
                     context.publish(.admission(call.store, name: call.name, refusal: fault))
                 case .failure: break
@@ -40,7 +40,8 @@ struct Admission {
                 throw Fault(.internalError, "an admission without a number")
             }
             let recorded = step(of: completion) { (_: [ClusterOutcome]) in
-                context.log(.notice, "admitted a server", ["server": "\(number)", "name": call.name])
+                context.log(
+                    .notice, "admitted a server", ["server": "\(number)", "name": call.name])
                 completion(.success(()))
             }
             proposals.submit({ _ in [.server(.start(number, call.start))] }, then: recorded)
@@ -66,7 +67,8 @@ struct Admission {
         else { throw Fault(.invalidArgument, "\(holder), and is connected") }
         guard silence >= takeoverSilence else {
             // The new server asks again.
-            throw Fault(.joinFailed, "\(holder), and must be silent for \(takeoverSilence / 1000) s")
+            throw Fault(
+                .joinFailed, "\(holder), and must be silent for \(takeoverSilence / 1000) s")
         }
         try view.state.checkReplaceable(silent, without: view.silent)
     }

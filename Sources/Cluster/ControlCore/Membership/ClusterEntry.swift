@@ -5,7 +5,6 @@ package import ClusterCore
 internal import Faults
 internal import HostCore
 
-
 /// A server's entry into its cluster after each start.
 package final class ClusterEntry {
     /// Milliseconds for which a removed server stays connected, to learn of its removal.
@@ -40,7 +39,8 @@ package final class ClusterEntry {
     }
 
     private func initialAccess(_ state: ClusterState) -> [ClusterEvent] {
-        state.revision == 0 && context.settings.enforcesAccessIfNew ? [.access(.setMode(.enforce))] : []
+        state.revision == 0 && context.settings.enforcesAccessIfNew
+            ? [.access(.setMode(.enforce))] : []
     }
 
     private func propose(
@@ -115,7 +115,8 @@ package final class ClusterEntry {
     }
 
     private func createGroupLog(then completion: @escaping Completion<Void>) {
-        guard context.own == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil else {
+        guard context.own == ClusterState.founder, context.state.topic(GroupsTopic.name) == nil
+        else {
             return completion(.success(()))
         }
         propose(then: completion) { [context] state throws(Fault) in
@@ -123,9 +124,11 @@ package final class ClusterEntry {
             // The facts of a former standalone server are moved there by this server alone.
             let partitions =
                 context.settings.holdsGroupLog
-                ? Array(repeating: ReplicaSet(voters: [context.own]), count: GroupsTopic.partitionCount)
+                ? Array(
+                    repeating: ReplicaSet(voters: [context.own]), count: GroupsTopic.partitionCount)
                 : try Placement.choose(
-                    partitionCount: GroupsTopic.partitionCount, replicas: .auto, on: context.view.loads)
+                    partitionCount: GroupsTopic.partitionCount, replicas: .auto,
+                    on: context.view.loads)
             return [
                 .topic(
                     .create(

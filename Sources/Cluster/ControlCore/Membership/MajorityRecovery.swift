@@ -7,7 +7,6 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-
 /// Goes on without servers that are lost for good, although they were the majority.
 ///
 ///     1. every remaining server gives the lost ones up: no message passes any more
@@ -63,7 +62,8 @@ package final class MajorityRecovery {
             without: lost, isFinal: false,
             then: step(of: completion) { [self] _ throws(Fault) in
                 context.log(
-                    .warning, "gives up servers that are lost for good", ["servers": "\(lost.sorted())"])
+                    .warning, "gives up servers that are lost for good",
+                    ["servers": "\(lost.sorted())"])
                 try remains(without: lost, isFinal: true, then: surveyed)
             })
     }
@@ -73,7 +73,10 @@ package final class MajorityRecovery {
     ) {
         let steps: [(@escaping Completion<Void>) -> Void] = [
             { self.restore([.metadata], first, then: $0) },
-            { self.proposals.submit({ _ in [.server(.giveUp(lost.sorted()))] }, then: finishing($0)) },
+            {
+                self.proposals.submit(
+                    { _ in [.server(.giveUp(lost.sorted()))] }, then: finishing($0))
+            },
             { [self] done in
                 let call = FollowCall(end: metadata.next)
                 forEach(remaining(without: lost)[...], then: done) {
@@ -87,7 +90,9 @@ package final class MajorityRecovery {
 
     /// The replicas that take the place of those without a copy are open by now, and servers are known
     /// that joined after this one's last news.
-    private func restorePartitions(without lost: Set<UInt32>, then completion: @escaping Completion<Void>) {
+    private func restorePartitions(
+        without lost: Set<UInt32>, then completion: @escaping Completion<Void>
+    ) {
         let surveyed = step(of: completion) { [self] (remains: Remains) in
             let groups = context.state.topics.flatMap { topic in
                 topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
@@ -126,14 +131,19 @@ package final class MajorityRecovery {
         let finish: Completion<Void> = { completion($0.map { remains }) }
         forEach(remaining(without: lost)[...], then: finish) { [context] server, done in
             context.call(server, call) { result in
-                done(result.map { for found in $0.replicas { remains[found.group, default: []].append(found) } })
+                done(
+                    result.map {
+                        for found in $0.replicas { remains[found.group, default: []].append(found) }
+                    })
             }
         }
     }
 
     func register(in handlers: inout PeerHandlers) {
         handlers.add(RemainsCall.self) { [context, peers] call, _, completion throws(Fault) in
-            let present = context.view.servers.first { call.lost.contains($0.number) && $0.isConnected }
+            let present = context.view.servers.first {
+                call.lost.contains($0.number) && $0.isConnected
+            }
             if let present {
                 throw Fault(
                     .invalidArgument,
@@ -141,7 +151,9 @@ package final class MajorityRecovery {
                         + "connected to it")
             }
             if call.isFinal { try peers.giveUp(call.lost) }
-            context.ask(.listReplicas) { completion($0.map { RemainsCall.Response(replicas: $0.replicas) }) }
+            context.ask(.listReplicas) {
+                completion($0.map { RemainsCall.Response(replicas: $0.replicas) })
+            }
         }
         handlers.add(RestoreCall.self) { [context] call, _, completion in
             context.ask(.restore(call.orders)) { completion($0.map { _ in NoContent() }) }
@@ -177,7 +189,9 @@ package final class MajorityRecovery {
 
     private func losses(without lost: Set<UInt32>, _ remains: Remains) -> ClusterLosses {
         var losses = ClusterLosses(servers: lost.sorted(), controller: nil, partitions: [])
-        if case .restoration(let id) = Survivors.outlook(of: remains[.metadata]?.map(\.survivor) ?? []) {
+        if case .restoration(let id) = Survivors.outlook(
+            of: remains[.metadata]?.map(\.survivor) ?? [])
+        {
             losses.controller = id.server
         }
         for topic in context.state.topics {

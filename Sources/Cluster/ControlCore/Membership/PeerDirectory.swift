@@ -5,7 +5,6 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-
 /// The servers that this one connects to or refuses, and the record of its own starts.
 final class PeerDirectory {
     /// Milliseconds for which a removed server stays connected, to learn of its removal: the operator

@@ -7,7 +7,6 @@ internal import HostCore
 internal import RaftCore
 package import Replication
 
-
 /// Keeps replicas where they belong and the metadata log small, once a second.
 ///
 /// ```
@@ -140,7 +139,8 @@ final class Controller {
         }
         setGoal(
             GroupGoal(
-                members: Configuration(voters: ids(members.voters), learners: ids(members.learners))))
+                members: Configuration(voters: ids(members.voters), learners: ids(members.learners))
+            ))
     }
 
     private func setGoal(_ wanted: GroupGoal?) {
@@ -154,7 +154,8 @@ final class Controller {
         let state = context.state
         let isReadable =
             state.clusterID == nil
-            || context.settings.layout.hasPeers && state.featureLevel >= ClusterState.compactingLevel
+            || context.settings.layout.hasPeers
+                && state.featureLevel >= ClusterState.compactingLevel
         guard metadata.isControlling, isReadable, context.failure == nil else { return }
         metadata.deleteBeforeSnapshot()
         if metadata.wantsSnapshot { metadata.appendSnapshot() }

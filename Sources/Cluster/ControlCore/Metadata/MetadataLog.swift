@@ -7,7 +7,6 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-
 /// The log of changes of the cluster, as this server's replica has it, and the state that follows.
 final class MetadataLog {
     private let context: ControlContext
@@ -57,7 +56,8 @@ final class MetadataLog {
         var failure: Fault?
         let rebuild = { self.context.outputs.append(.metadata(.rebuildIndex(segment: $0))) }
         do throws(Fault) {
-            let end = try snapshot.replay(from: next, of: "the metadata log", damagedIndex: rebuild) {
+            let end = try snapshot.replay(from: next, of: "the metadata log", damagedIndex: rebuild)
+            {
                 record throws(Fault) in
                 let applied = try replay.apply(
                     key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
@@ -88,9 +88,14 @@ final class MetadataLog {
     }
 
     /// Continues once all events before an offset are applied.
-    func reach(_ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>) {
-        let fault = Fault(.deadlineExceeded, "server \(context.own) is behind the cluster's changes")
-        context.wait(atMost: milliseconds) { self.next >= end && !self.lacksEvents } then: {
+    func reach(
+        _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
+    ) {
+        let fault = Fault(
+            .deadlineExceeded, "server \(context.own) is behind the cluster's changes")
+        context.wait(atMost: milliseconds) {
+            self.next >= end && !self.lacksEvents
+        } then: {
             completion($0 ? .success(()) : .failure(fault))
         }
     }
@@ -126,7 +131,9 @@ final class MetadataLog {
     ///
     /// After a crash in between, the next controller does so: the log tells it of the snapshot.
     func deleteBeforeSnapshot() {
-        guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else { return }
+        guard let start = replay.snapshot.map({ Offset($0) }), logStartOffset < start else {
+            return
+        }
         context.outputs.append(.metadata(.deleteRecords(before: start)))
     }
 

@@ -7,7 +7,6 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-
 /// Has events committed: at this server if it is the controller, otherwise by a call to that one.
 ///
 /// ```
@@ -36,7 +35,8 @@ package final class Proposals {
     private static let pauses: ClosedRange<Int64> = 25...400
     /// The size of the events of one proposal up to which they share a batch, in bytes.
     private static let batchSizeMax = 1 << 20
-    package static let noController: Fault = Fault(.notLeader, "the cluster has no controller at the moment")
+    package static let noController: Fault = Fault(
+        .notLeader, "the cluster has no controller at the moment")
 
     private let context: ControlContext
     private let metadata: MetadataLog
@@ -78,13 +78,17 @@ package final class Proposals {
     }
 
     /// Like ``submit(_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
-    func offer(_ decide: @escaping Decision, then completion: @escaping Completion<[ClusterOutcome]>) {
+    func offer(
+        _ decide: @escaping Decision, then completion: @escaping Completion<[ClusterOutcome]>
+    ) {
         guard hasController else { return completion(.failure(Self.noController)) }
         queue.append(Proposal(decide: decide, patience: 0, completion: completion))
     }
 
     func awaitController(then completion: @escaping Completion<Void>) {
-        context.wait(atMost: Self.patience) { self.hasController || self.context.failure != nil } then: {
+        context.wait(atMost: Self.patience) {
+            self.hasController || self.context.failure != nil
+        } then: {
             completion($0 ? .success(()) : .failure(Self.noController))
         }
     }
@@ -114,7 +118,8 @@ package final class Proposals {
     func abandon() { queue = [] }
 
     private func commit(
-        _ events: [ClusterEvent], patience: Int64, then completion: @escaping Completion<[ClusterOutcome]>
+        _ events: [ClusterEvent], patience: Int64,
+        then completion: @escaping Completion<[ClusterOutcome]>
     ) throws(Fault) {
         let layout = context.settings.layout
         var pairs: [(event: ClusterEvent, stored: Change)] = []
@@ -126,7 +131,9 @@ package final class Proposals {
         let translated = step(of: completion) { (outcomes: [ClusterOutcome]) in
             completion(
                 .success(
-                    zip(pairs, outcomes).map { layout.outcome(of: $0.event, stored: $0.stored.event, $1) }
+                    zip(pairs, outcomes).map {
+                        layout.outcome(of: $0.event, stored: $0.stored.event, $1)
+                    }
                 ))
         }
         insist(pairs.map(\.stored)[...], after: [], until: deadline, then: translated)
@@ -148,7 +155,8 @@ package final class Proposals {
                     then: completion)
             case .failure(let fault) where fault.isPassing && context.now.milliseconds < deadline:
                 context.wait(atMost: pause) { [self] in
-                    hasController && route != (context.view.leader(of: .metadata), metadata.appendsHere)
+                    hasController
+                        && route != (context.view.leader(of: .metadata), metadata.appendsHere)
                 } then: { [self] _ in
                     insist(
                         changes, after: earlier, until: deadline,
@@ -179,11 +187,20 @@ package final class Proposals {
     }
 
     private func forward(
-        _ change: Change, to controller: UInt32, then completion: @escaping Completion<ClusterOutcome>
+        _ change: Change, to controller: UInt32,
+        then completion: @escaping Completion<ClusterOutcome>
     ) {
         var response: Result<ChangeCall.Response, Fault>?
         context.call(controller, ChangeCall(request: change.request, event: change.event)) {
-            response = $0
+            response = $0.mapError { fault in
+                // The controller's own troubles say nothing about this server, and it hands over.
+                guard [.diskFull, .storageFailed, .shuttingDown].contains(fault.code) else {
+                    return fault
+                }
+                return Fault(
+                    .notLeader,
+                    "server \(controller), the controller, commits no changes: \(fault.message)")
+            }
         }
         let applied = step(of: completion) { (response: ChangeCall.Response) in
             self.metadata.reach(response.end, within: Self.patience) {
@@ -207,7 +224,8 @@ package final class Proposals {
         // Servers that were given up are removed before anything else changes.
         let partings = context.state.partings(from: peers.lost)
         metadata.append(
-            partings.map { (nil, $0.encoded) } + changes.map { ($0.request.bytes, $0.event.encoded) },
+            partings.map { (nil, $0.encoded) }
+                + changes.map { ($0.request.bytes, $0.event.encoded) },
             then: step(of: completion) { end throws(Fault) in
                 let outcomes = changes.map(\.request).compactMap(self.context.state.outcome)
                 guard outcomes.count == changes.count else {

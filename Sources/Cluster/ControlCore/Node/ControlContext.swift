@@ -7,7 +7,6 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-
 /// The things that all parts of a control plane share: time, randomness, the view and the outputs.
 ///
 /// An operation of several steps continues in callbacks. They run synchronously, from an input or at
@@ -48,7 +47,9 @@ final class ControlContext {
     var state: ClusterState { view.state }
 
     /// The topic defaults that act on this server.
-    var topicDefaults: TopicDefaults { TopicDefaults(of: state, configured: settings.topicDefaults) }
+    var topicDefaults: TopicDefaults {
+        TopicDefaults(of: state, configured: settings.topicDefaults)
+    }
 
     /// Applies a change that the owner has observed.
     func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }
@@ -62,7 +63,8 @@ final class ControlContext {
     func command(_ command: HostCommand) { outputs.append(.replicas(.host(command))) }
 
     func log(
-        _ level: ControlNotice.Level, _ message: String, _ fields: KeyValuePairs<String, String> = [:]
+        _ level: ControlNotice.Level, _ message: String,
+        _ fields: KeyValuePairs<String, String> = [:]
     ) {
         outputs.append(.log(ControlNotice(level: level, message: message, fields: fields)))
     }
@@ -138,7 +140,11 @@ final class ControlContext {
                 if case .success(let response) = result { responses[server] = response }
             }
         }
-        wait(atMost: milliseconds) { openCount == 0 } then: { _ in resume(responses) }
+        wait(atMost: milliseconds) {
+            openCount == 0
+        } then: { _ in
+            resume(responses)
+        }
     }
 
     /// Asks this server's replicas.
@@ -149,7 +155,9 @@ final class ControlContext {
     }
 
     /// Gives the replica of the metadata log a command that ends with an offset.
-    func commit(_ command: (Ticket) -> MetadataCommand, then completion: @escaping Completion<Offset>) {
+    func commit(
+        _ command: (Ticket) -> MetadataCommand, then completion: @escaping Completion<Offset>
+    ) {
         let ticket = newTicket()
         commits[ticket] = completion
         outputs.append(.metadata(command(ticket)))

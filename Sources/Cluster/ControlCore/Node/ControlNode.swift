@@ -7,7 +7,6 @@ package import HostCore
 package import Records
 package import Replication
 
-
 /// The control plane of one server.
 ///
 /// ```
@@ -139,7 +138,8 @@ package final class ControlNode {
         case .expired(let records): retention.submit(records)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
-        case .leader, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity: break
+        case .leader, .closed, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity:
+            break
         }
     }
 

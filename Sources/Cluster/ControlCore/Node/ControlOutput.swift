@@ -5,7 +5,6 @@ package import Faults
 package import HostCore
 package import Records
 
-
 /// An action that the owner of a ``ControlNode`` performs, in the given order.
 package enum ControlOutput {
     /// Apply a change to the copy of the view that other threads read.

@@ -3,7 +3,6 @@
 package import ClusterCore
 package import HostCore
 
-
 /// The settings of a control plane.
 package struct ControlSettings: Sendable {
     /// `node.id`.

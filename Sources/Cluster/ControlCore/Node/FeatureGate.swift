@@ -4,7 +4,6 @@ internal import ClusterCore
 internal import Faults
 internal import HostCore
 
-
 /// Decides whether this server may originate the formats of a feature level.
 ///
 /// Invariant: `store.id` names a level before the server originates one of its formats, so that an
@@ -35,7 +34,8 @@ final class FeatureGate {
             guard !hasReportedFailure else { return }
             hasReportedFailure = true
             context.log(
-                .error, "the feature level cannot be recorded in store.id; trying again each second",
+                .error,
+                "the feature level cannot be recorded in store.id; trying again each second",
                 ["error": "\(error)"])
         }
     }

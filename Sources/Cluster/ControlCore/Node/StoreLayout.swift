@@ -3,7 +3,6 @@
 internal import ClusterCore
 internal import Faults
 
-
 /// The differences between what a standalone server and a member of a cluster store.
 ///
 /// Both make the same decisions. A standalone server writes the events of format version 1, which

@@ -4,7 +4,6 @@ package import Bytes
 internal import ClusterCore
 package import Replication
 
-
 /// Asks the leader of a group to transfer it: the group, and the u32 server that is to lead.
 package struct TransferCall: PeerCall {
     package static let kind = PeerCallKind.transfer

@@ -4,7 +4,6 @@ package import Bytes
 package import ClusterCore
 package import Records
 
-
 /// Asks the controller to commit an event: the request id, then the event.
 package struct ChangeCall: PeerCall {
     /// The offset after the event as an i64, then its outcome.
@@ -50,7 +49,9 @@ package struct FollowCall: PeerCall {
 }
 
 extension FollowCall {
-    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { end = try Offset(&reader) }
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        end = try Offset(&reader)
+    }
 
     package func append(to bytes: inout [UInt8]) { end.append(to: &bytes) }
 }

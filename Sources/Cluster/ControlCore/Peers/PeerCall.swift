@@ -3,7 +3,6 @@
 package import Bytes
 package import Faults
 
-
 /// The kinds of calls between servers; docs/internals/formats.md has their bytes.
 package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case admit = 1
@@ -66,7 +65,8 @@ extension PeerCall {
     /// Decodes a request.
     package static func request(_ bytes: [UInt8]) throws(Fault) -> Self {
         guard let call = Self(decoding: bytes) else {
-            throw Fault(.invalidArgument, "malformed peer request of kind \(kind.rawValue) (\(kind))")
+            throw Fault(
+                .invalidArgument, "malformed peer request of kind \(kind.rawValue) (\(kind))")
         }
         return call
     }
@@ -102,16 +102,20 @@ package struct PeerCaller: Sendable {
     /// may go on.
     let dismissal: @Sendable () -> Fault?
 
-    package init(dismissal: @escaping @Sendable () -> Fault? = { nil }) { self.dismissal = dismissal }
+    package init(dismissal: @escaping @Sendable () -> Fault? = { nil }) {
+        self.dismissal = dismissal
+    }
 }
 
 /// The calls that a control plane answers, by kind.
 struct PeerHandlers {
-    private var handlers: [UInt16: ([UInt8], PeerCaller, @escaping Completion<[UInt8]>) -> Void] = [:]
+    private var handlers: [UInt16: ([UInt8], PeerCaller, @escaping Completion<[UInt8]>) -> Void] =
+        [:]
 
     mutating func add<Call: PeerCall>(
         _ type: Call.Type,
-        _ handler: @escaping (Call, PeerCaller, @escaping Completion<Call.Response>) throws(Fault) ->
+        _ handler:
+            @escaping (Call, PeerCaller, @escaping Completion<Call.Response>) throws(Fault) ->
             Void
     ) {
         precondition(handlers[Call.kind.rawValue] == nil, "two handlers of \(Call.kind)")

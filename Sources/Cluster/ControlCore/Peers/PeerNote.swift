@@ -5,7 +5,6 @@ package import ClusterCore
 package import Records
 package import Replication
 
-
 /// A one-way message between servers; later releases may append fields.
 package enum PeerNote: Sendable, Equatable {
     /// Kind 1: the sender leads a group.
@@ -77,7 +76,8 @@ package struct LeaderNote: PeerPayload, Equatable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         group = try reader.group()
         term = Term(try reader.integer())
-        inSync = try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer() }
+        inSync = try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer()
+        }
     }
 
     package func append(to bytes: inout [UInt8]) {

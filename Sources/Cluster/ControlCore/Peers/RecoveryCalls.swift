@@ -5,7 +5,6 @@ internal import HostCore
 internal import RaftCore
 internal import Records
 
-
 /// Asks a server that remains for its replicas: u8 1 to give servers up or 0 to look only, then a u32
 /// for each lost server.
 package struct RemainsCall: PeerCall {
@@ -29,7 +28,8 @@ extension RemainsCall {
         let flag = try reader.integer(UInt8.self)
         guard flag < 2 else { throw ByteReader.Malformed() }
         isFinal = flag == 1
-        lost = Set(try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer() })
+        lost = Set(
+            try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.integer() })
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -49,7 +49,8 @@ extension RemainsCall.Response {
                 voters: try reader.replicas(), outgoing: try reader.replicas(),
                 learners: try reader.replicas())
             let survivor = Survivor(
-                id: id, lastIndex: lastIndex, lastTerm: lastTerm, term: term, configuration: members,
+                id: id, lastIndex: lastIndex, lastTerm: lastTerm, term: term,
+                configuration: members,
                 votes: flags & 1 != 0, canLead: flags & 2 != 0)
             return RemainingReplica(group: group, survivor: survivor, end: end)
         }
@@ -66,7 +67,9 @@ extension RemainsCall.Response {
             ])
             replica.end.append(to: &bytes)
             let members = survivor.configuration
-            for ids in [members.voters, members.outgoing, members.learners] { bytes.append(ids: ids) }
+            for ids in [members.voters, members.outgoing, members.learners] {
+                bytes.append(ids: ids)
+            }
         }
     }
 }
@@ -94,7 +97,9 @@ extension RestoreCall {
     package func append(to bytes: inout [UInt8]) {
         for order in orders {
             bytes.append(wide: order.group)
-            bytes.append(words: [order.lastIndex.rawValue, order.lastTerm.rawValue, order.term.rawValue])
+            bytes.append(words: [
+                order.lastIndex.rawValue, order.lastTerm.rawValue, order.term.rawValue,
+            ])
             bytes.append(ids: order.learners)
         }
     }
@@ -113,7 +118,9 @@ extension ByteReader {
 }
 
 extension [UInt8] {
-    fileprivate mutating func append(words: [UInt64]) { for word in words { appendBigEndian(word) } }
+    fileprivate mutating func append(words: [UInt64]) {
+        for word in words { appendBigEndian(word) }
+    }
 
     fileprivate mutating func append(ids: [ReplicaID]) {
         append(words: [UInt64(ids.count)] + ids.flatMap { [$0.node, $0.life] })

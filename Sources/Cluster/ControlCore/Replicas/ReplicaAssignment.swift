@@ -6,7 +6,6 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-
 /// The replicas that a state of the cluster assigns to this server, and the goals of their groups.
 struct ReplicaAssignment {
     private let state: ClusterState
@@ -59,7 +58,9 @@ struct ReplicaAssignment {
         // A server that founds a cluster opens its partitions before the state knows it.
         if server == identity.server { return identity.replica }
         // A removed server keeps its part in the majority, although it never answers.
-        guard let store = state.server(server)?.store else { return ReplicaID(node: UInt64(server)) }
+        guard let store = state.server(server)?.store else {
+            return ReplicaID(node: UInt64(server))
+        }
         return ReplicaID(server, of: store, assignment: 1)
     }
 

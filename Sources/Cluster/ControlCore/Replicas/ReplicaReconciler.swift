@@ -7,7 +7,6 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-
 /// Compares the committed state with this server's replicas, and commands the differences.
 ///
 /// This is the only place where replicas are opened, configured, released and removed. It visits the
@@ -71,7 +70,9 @@ final class ReplicaReconciler {
         let haveDefaultsChanged = noteDefaults()
         let named = Set(events.flatMap(\.topics))
         guard concernsAll || haveDefaultsChanged || !named.isEmpty else { return }
-        let topics = state.topics.filter { concernsAll || haveDefaultsChanged || named.contains($0.id) }
+        let topics = state.topics.filter {
+            concernsAll || haveDefaultsChanged || named.contains($0.id)
+        }
         // Deleted ones first: a new topic may have the name of one.
         delete((concernsAll ? Set(entries.keys) : named).subtracting(topics.map(\.id)).sorted())
         reconcile(topics, areNew: true)
@@ -117,7 +118,9 @@ final class ReplicaReconciler {
     private func release(_ folders: [ReplicaFolder], because fault: Fault) {
         guard !folders.isEmpty else { return }
         let groups = folders.map { GroupID(topic: $0.topic, partition: $0.partition) }
-        context.outputs += [.replicas(.release(groups, because: fault)), .replicas(.remove(folders))]
+        context.outputs += [
+            .replicas(.release(groups, because: fault)), .replicas(.remove(folders)),
+        ]
     }
 
     private func reconcile(_ topics: [ClusterState.Topic], areNew: Bool) {
@@ -126,10 +129,13 @@ final class ReplicaReconciler {
         for topic in topics {
             compare(AppliedTopic(topic: topic, settings: defaults.settings(of: topic)), into: &plan)
         }
-        release(plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))
+        release(
+            plan.leaving, because: Fault(.notLeader, "the partition has moved to other servers"))
         context.outputs += plan.configuring.map { .replicas($0) }
         // All together, so that their syncs overlap.
-        if !plan.opening.isEmpty { context.outputs.append(.replicas(.open(plan.opening, areNew: areNew))) }
+        if !plan.opening.isEmpty {
+            context.outputs.append(.replicas(.open(plan.opening, areNew: areNew)))
+        }
         if !plan.changed.isEmpty { context.outputs.append(.topicsChanged(plan.changed)) }
         removeStrays()
     }
@@ -147,7 +153,9 @@ final class ReplicaReconciler {
             if goal != (isKnown ? before?.goals[number] : nil) {
                 context.command(.setGoal(goal, of: group))
             }
-            let (old, new) = (isKnown ? before?.folders[number] : nil, assignment.folder(topic, number))
+            let (old, new) = (
+                isKnown ? before?.folders[number] : nil, assignment.folder(topic, number)
+            )
             entry.goals.append(goal)
             entry.folders.append(new)
             if let old, old != new { plan.leaving.append(old) }

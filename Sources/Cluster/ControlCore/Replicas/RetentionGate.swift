@@ -4,7 +4,6 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-
 /// Lets a cluster member delete expired records only after it has caught up with the controller.
 ///
 /// A server that was down or cut off can lead a partition before it learns that retention was raised.
@@ -40,7 +39,8 @@ final class RetentionGate {
                 failureCount += 1
                 guard failureCount == Self.patience else { return }
                 context.log(
-                    .warning, "retention is paused until the controller confirms the topics' settings",
+                    .warning,
+                    "retention is paused until the controller confirms the topics' settings",
                     ["reason": fault.message])
             }
         }

@@ -5,7 +5,6 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-
 /// Passes on what a server observes: its leaderships, room and clock to the other servers, and their
 /// connections and clocks to its replicas.
 ///
@@ -40,10 +39,13 @@ final class Announcer {
         switch report {
         case .elected(let group, let term, let voters):
             // The former leader's word on the followers counts until this one has heard from them.
-            tell(.leader(LeaderNote(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
+            tell(
+                .leader(
+                    LeaderNote(group: group, term: term, inSync: view.inSync(of: group) ?? voters)))
         case .inSync(let group, let term, let servers) where servers != view.inSync(of: group):
             tell(.leader(LeaderNote(group: group, term: term, inSync: servers)))
-        case .diskIsFull(let isFull) where isFull != view.isFull(view.own): tell(.room(isFull: isFull))
+        case .diskIsFull(let isFull) where isFull != view.isFull(view.own):
+            tell(.room(isFull: isFull))
         case .capacity(let capacity): tell(.capacity(capacity))
         default: break
         }
@@ -53,7 +55,9 @@ final class Announcer {
         let view = context.view
         tell(.room(isFull: view.isFull(view.own)), to: [server])
         tellCapacityAndTime(to: [server])
-        for group in view.groups(ledBy: view.own) { tell(.leader(view.note(of: group)), to: [server]) }
+        for group in view.groups(ledBy: view.own) {
+            tell(.leader(view.note(of: group)), to: [server])
+        }
     }
 
     func keepUp() {
@@ -64,7 +68,9 @@ final class Announcer {
     }
 
     private func tellCapacityAndTime(to servers: [UInt32]) {
-        if let capacity = context.view.capacities[context.own] { tell(.capacity(capacity), to: servers) }
+        if let capacity = context.view.capacities[context.own] {
+            tell(.capacity(capacity), to: servers)
+        }
         tell(.clock(context.now.wall), to: servers)
     }
 

@@ -6,7 +6,6 @@ package import HostCore
 package import Records
 package import Replication
 
-
 /// A change of a ``ClusterView``.
 package enum ViewChange: Sendable {
     // The owner of a ``ControlNode`` observes these.
@@ -69,6 +68,8 @@ package struct ClusterView: Sendable {
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [GroupID: Leader] = [:]
+    /// The latest leader on another server, of groups whose replica here knows none.
+    private var doubted: [GroupID: Leader] = [:]
     /// The servers in sync, as the last leader of each group has told.
     private var inSync: [GroupID: [UInt32]] = [:]
     /// The servers that only others can reach, and the groups that they lead.
@@ -98,7 +99,10 @@ package struct ClusterView: Sendable {
         case .report(let report): apply(report, at: now)
         case .oldCopy(let server): refusals.noteOldCopy(of: server, at: now)
         case .state(let state): (self.state, isMoving) = (state, state.movingCount > 0)
-        case .forget(let groups): for group in groups { (leaders[group], inSync[group]) = (nil, nil) }
+        case .forget(let groups):
+            for group in groups {
+                (leaders[group], doubted[group], inSync[group]) = (nil, nil, nil)
+            }
         case .relayed(let notes): relay(notes)
         case .admission(let store, let name, let refusal):
             refusals.note(store, name, refusal: refusal, at: now)
@@ -123,6 +127,9 @@ package struct ClusterView: Sendable {
             set(Leader(server: server, term: term), nil, of: group, at: now)
         case .inSync(let group, let term, let servers):
             set(Leader(server: own, term: term), servers, of: group, at: now)
+        case .closed(let group):
+            // A replica that was removed from its group has stopped hearing the leader, who goes on.
+            if let leader = doubted.removeValue(forKey: group) { leaders[group] = leader }
         case .controllers(let voters): controllers = voters
         case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
@@ -143,8 +150,21 @@ package struct ClusterView: Sendable {
         _ leader: Leader, _ servers: [UInt32]?, of group: GroupID, at now: Int64
     ) {
         let known = leaders[group]
-        if let known, known.term > leader.term { return }
+        if let known, known.term > leader.term {
+            // The replica here may have raised its term in an election that no other one has noticed.
+            if known.server == nil, let server = leader.server, server != own,
+                leader.term >= doubted[group]?.term ?? .zero
+            {
+                doubted[group] = leader
+            }
+            return
+        }
         guard known != nil || !state.isDeleted(group.topic) else { return }
+        if leader.server != nil {
+            doubted[group] = nil
+        } else if let server = known?.server, server != own {
+            doubted[group] = known
+        }
         leaders[group] = leader
         if let servers { inSync[group] = servers }
         if leader.server == nil, known?.server != nil { lastLoss = now }
@@ -154,7 +174,8 @@ package struct ClusterView: Sendable {
         relayedServers = Set(notes.keys).subtracting(connected)
         relayed = [:]
         for server in relayedServers.sorted() {
-            for note in notes[server] ?? [] where note.term >= relayed[note.group]?.note.term ?? .zero {
+            for note in notes[server] ?? []
+            where note.term >= relayed[note.group]?.note.term ?? .zero {
                 relayed[note.group] = (server, note)
             }
         }
@@ -163,7 +184,9 @@ package struct ClusterView: Sendable {
     // MARK: Servers
 
     /// Whether this server can reach another one; it can always reach itself.
-    package func isConnected(_ server: UInt32) -> Bool { server == own || connected.contains(server) }
+    package func isConnected(_ server: UInt32) -> Bool {
+        server == own || connected.contains(server)
+    }
 
     /// Whether another server reaches one that this server cannot, so that clients may reach it too.
     package func isRelayed(_ server: UInt32) -> Bool { relayedServers.contains(server) }
@@ -201,7 +224,9 @@ package struct ClusterView: Sendable {
 
     /// The load of each server; before a cluster is founded, that of its future founder.
     package var loads: [ServerLoad] {
-        guard state.servers.isEmpty else { return state.loads(silent: silent, capacities: capacities) }
+        guard state.servers.isEmpty else {
+            return state.loads(silent: silent, capacities: capacities)
+        }
         let count = state.topics.reduce(0) { $0 + $1.partitionCount }
         return [ServerLoad(number: ClusterState.founder, replicaCount: count)]
     }
@@ -212,7 +237,8 @@ package struct ClusterView: Sendable {
                 number: server.number, name: server.name, rack: server.start?.rack ?? "",
                 grpcAddress: server.start?.grpcAddress ?? "",
                 kafkaAddress: server.start?.kafkaAddress ?? "",
-                isConnected: isConnected(server.number))
+                isConnected: isConnected(server.number),
+                isReachable: isConnected(server.number) || isRelayed(server.number))
         }
     }
 
@@ -257,7 +283,8 @@ package struct ClusterView: Sendable {
         let wanted = { () -> [UInt32] in
             let placements = state.topic(id: group.topic)?.placements ?? []
             let number = Int(group.partition)
-            return placements.indices.contains(number) ? placements[number].wanted.voters : controllers
+            return placements.indices.contains(number)
+                ? placements[number].wanted.voters : controllers
         }
         return LeaderNote(
             group: group, term: leaders[group]?.term ?? .zero,

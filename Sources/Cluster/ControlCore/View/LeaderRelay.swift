@@ -5,7 +5,6 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-
 /// Keeps a cluster usable while single links between its servers are cut.
 ///
 /// ```
@@ -54,7 +53,8 @@ final class LeaderRelay {
         round += 1
         let asked = Set(relays + [reachable[round % reachable.count]]).intersection(reachable)
         isAsking = true
-        context.gather(LeadersCall(servers: silent), from: asked.sorted(), atMost: 900) { responses in
+        context.gather(LeadersCall(servers: silent), from: asked.sorted(), atMost: 900) {
+            responses in
             self.isAsking = false
             self.take(responses)
         }
@@ -83,7 +83,8 @@ final class LeaderRelay {
         // Only to a strict superset, so that the role comes to rest.
         let heir = relays.first { server in
             view.controllers.contains(server) && view.state.server(server)?.mode == .open
-                && reached.isStrictSubset(of: Set(responses[server]?.connected ?? []).union([server]))
+                && reached.isStrictSubset(
+                    of: Set(responses[server]?.connected ?? []).union([server]))
         }
         outreachedCount = heir != nil && metadata.isControlling ? outreachedCount + 1 : 0
         guard let heir, outreachedCount >= Self.patience else { return }

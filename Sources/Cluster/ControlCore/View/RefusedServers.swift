@@ -3,7 +3,6 @@
 package import ClusterCore
 internal import Faults
 
-
 /// The new servers whose admission was refused for a reason that does not pass by itself, and members
 /// that were refused because they run on old copies of their data directories.
 package struct RefusedServers: Sendable {

@@ -16,6 +16,8 @@ public struct ServerDescription: Sendable, Equatable {
     public var kafkaAddress: String
     /// Whether this server can reach it now; a server can always reach itself.
     public var isConnected: Bool
+    /// Whether this server or one that it is connected to can reach it now, so that clients may too.
+    public var isReachable: Bool
 }
 
 /// The leader of a partition and the servers with its replicas.

@@ -6,7 +6,6 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-
 /// Brings each group that is led here to its ``GroupGoal``: its members, then its leader.
 ///
 /// A step that cannot be made yet is refused by the group, and tried again at the next look.
@@ -144,7 +143,9 @@ final class GroupSteward {
         let isAlone =
             replica.raft.configuration.members == [replica.id] && replica.raft.membersAreSettled
             && goals[replica.group]?.members == nil
-        guard let charge = charges[replica.group], isAlone || charge.isRelaxed else { return .always }
+        guard let charge = charges[replica.group], isAlone || charge.isRelaxed else {
+            return .always
+        }
         return charge.syncingAlone
     }
 
@@ -172,7 +173,8 @@ final class GroupSteward {
             else { continue }
             let raft = replica.raft
             let heirs = raft.followers.filter { follower in
-                follower.isVoter && follower.isActive && policy.eligible.contains(follower.id.server)
+                follower.isVoter && follower.isActive
+                    && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
                     && (isLeaving || follower.id.server == preferred)

@@ -6,7 +6,6 @@ package import RaftCore
 package import Records
 package import Replication
 
-
 /// A command of the control plane to a server's replicas; each takes effect after those before it.
 package enum ReplicaCommand: Sendable {
     /// Open replicas; one that cannot be opened fails the calls to its partition.

@@ -7,7 +7,6 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-
 /// The open replicas of one log shard: a ``Replication/ReplicaNode`` that obeys a control plane.
 ///
 /// The owner appends and completes I/O at the ``node``. It adds and removes replicas, passes messages
@@ -24,6 +23,8 @@ package final class ReplicaHost {
     /// The term in which the replica of the metadata log was last reported to lead.
     private var controllingTerm: Term?
     private var reports: [ReplicaReport] = []
+    /// `nil` without a cluster: the only replica of the metadata log commits all of it at a start.
+    private var barrier: DiscardBarrier?
 
     /// A host without replicas.
     ///
@@ -42,7 +43,12 @@ package final class ReplicaHost {
         names[replica.group] = spec.name
         steward.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         noteMembers(of: replica)
+        if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
     }
+
+    /// Whether the owner may perform its next ``ReplicaCommand/release(_:because:)`` or
+    /// ``ReplicaCommand/remove(_:)`` now; otherwise it asks again after each sync.
+    package func mayDiscard() -> Bool { barrier?.isPassed(at: node) ?? true }
 
     /// Removes a replica; if `forgetting`, also its term and vote.
     package func remove(_ group: GroupID, forgetting: Bool) {
@@ -51,6 +57,7 @@ package final class ReplicaHost {
         steward.remove(group)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
+        reports.append(.closed(group))
     }
 
     /// Applies a topic's settings to a replica, if it is open.

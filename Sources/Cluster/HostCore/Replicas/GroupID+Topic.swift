@@ -3,7 +3,6 @@
 package import ClusterCore
 package import Replication
 
-
 extension GroupID {
     /// The group of a topic's partition.
     package init(topic: TopicID, partition: Int) {

@@ -3,7 +3,6 @@
 internal import Bytes
 package import ClusterCore
 
-
 /// The internal topic in which a cluster stores its consumer groups.
 package enum GroupsTopic {
     package static let name = TopicName.internalPrefix + "groups"

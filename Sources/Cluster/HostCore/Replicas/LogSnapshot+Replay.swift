@@ -4,7 +4,6 @@ package import CommitLog
 package import Faults
 package import Records
 
-
 extension LogSnapshot {
     /// Passes all committed records from an offset on to `body`, in order.
     ///

@@ -8,7 +8,6 @@ package import RaftCore
 package import Records
 package import Replication
 
-
 /// A replica's id, and the members with which its group begins.
 package struct ReplicaPlace: Sendable, Equatable {
     package var id: ReplicaID
@@ -102,7 +101,9 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// When the log is synced while no other server has a replica.
-    package var syncingAlone: SyncPolicy { topicSettings.map { SyncPolicy($0.durability) } ?? .always }
+    package var syncingAlone: SyncPolicy {
+        topicSettings.map { SyncPolicy($0.durability) } ?? .always
+    }
 
     /// Opens the replica, and creates the folder of a new partition.
     ///
@@ -123,7 +124,9 @@ package struct ReplicaSpec: Sendable, Equatable {
                 try make(folder, in: directory)
             }
             path = directory.path(of: folder)
-            (logGroup, log) = (folder.topic.groupHash(partition: folder.partition), settings.logSettings)
+            (logGroup, log) = (
+                folder.topic.groupHash(partition: folder.partition), settings.logSettings
+            )
         case .own(let folder, let hash, let settings):
             (path, logGroup, log) = (directory.path + "/" + folder, hash, settings)
         }
@@ -157,7 +160,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             bootstrap: Configuration(voters: place.voters, learners: place.learners), log: log)
         // An acknowledgement of several replicas promises that each has synced the record. The log
         // may know of others by now, which the host checks.
-        settings.syncing = place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
+        settings.syncing =
+            place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id
         settings.initialTerm = initialTerm
         settings.raft.rotation = group.low &+ UInt64(group.partition)

@@ -4,7 +4,6 @@ package import ClusterCore
 package import CommitLog
 package import Replication
 
-
 extension SyncPolicy {
     /// The policy that gives a topic's durability.
     package init(_ durability: TopicSettings.Durability) {

@@ -4,7 +4,6 @@ package import ClusterCore
 internal import Disk
 package import Faults
 
-
 // The files that record a store's place in its cluster.
 extension DataDirectory {
     static let membershipName = "cluster.id"

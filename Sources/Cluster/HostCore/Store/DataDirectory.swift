@@ -5,7 +5,6 @@ package import Disk
 package import Faults
 package import Replication
 
-
 /// A node's data directory.
 ///
 /// ```

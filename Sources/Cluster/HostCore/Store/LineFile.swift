@@ -3,7 +3,6 @@
 internal import Disk
 internal import Faults
 
-
 /// A small text file in a data directory, which is replaced atomically.
 struct LineFile {
     private let path: String

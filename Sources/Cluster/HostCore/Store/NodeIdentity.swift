@@ -3,7 +3,6 @@
 package import ClusterCore
 package import RaftCore
 
-
 /// The numbers that identify a server and its store among replicas.
 package struct NodeIdentity: Sendable {
     /// The server's number.

@@ -2,7 +2,6 @@
 
 internal import ClusterCore
 
-
 /// The content of `store.id`.
 ///
 /// ```

@@ -3,7 +3,7 @@
 internal import CommitLog
 internal import Disk
 internal import RaftCore
-internal import Records
+package import Records
 
 // Records in the journal how much of each log is durable. A log cannot detect that its own end was
 // cut off, because the evidence would be lost with it.
@@ -41,6 +41,19 @@ extension ReplicaNode {
         for replica in ahead { replica.isAhead = false }
         ahead.removeAll(keepingCapacity: true)
         if !records.isEmpty { scheduler.markDirty(.journal) }
+    }
+
+    /// Takes the next step to a record in the journal by which an entry is committed after a restart.
+    ///
+    /// Call again after each sync, until the journal has the record.
+    ///
+    /// - Returns: `false` if the disk is too full for that.
+    package func recordCommit(_ index: LogIndex, of replica: Replica) -> Bool {
+        guard replica.raft.durableIndex >= index else {
+            return replica.isSyncing || scheduler.hasWork
+        }
+        if !asked.contains(where: { $0.record.group == replica.group }) { ask(record(of: replica)) }
+        return !journalIsFull
     }
 
     /// Notes that a log may be durable beyond the extent in the journal.

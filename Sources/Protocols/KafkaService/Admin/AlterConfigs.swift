@@ -68,8 +68,8 @@ extension RequestHandlers {
         let change = AuditChange.configureTopic(set: set, reset: reset, replacesAll: replacesAll)
         let scope = scope.recording(change.dryRun(validateOnly))
         _ = try await Refusal.of { () throws(Fault) in
-            try await scope.broker(for: .alterConfigs, onTopic: topic).configureTopic(
-                topic, set: set, reset: reset, replacesAll: replacesAll,
+            try await scope.admin(ofTopic: topic, for: .alterConfigs).configure(
+                set: set, reset: reset, replacesAll: replacesAll,
                 validateOnly: validateOnly)
         }
         guard !validateOnly else { return }

@@ -38,12 +38,12 @@ extension RequestHandlers {
     ) async throws(Refusal) {
         let count = Int(asked.count)
         // Check the count before the replica assignment.
-        let (broker, before) = try await Refusal.of { () throws(Fault) in
+        let (topic, before) = try await Refusal.of { () throws(Fault) in
             let change = AuditChange("increase partitions to \(count)").dryRun(validateOnly)
-            let broker = try scope.recording(change).broker(for: .alter, onTopic: asked.name)
-            let before = try broker.topic(asked.name).partitionCount
-            _ = try await broker.createPartitions(asked.name, count: count, validateOnly: true)
-            return (broker, before)
+            let topic = try scope.recording(change).admin(ofTopic: asked.name, for: .alter)
+            let before = try topic.description.partitionCount
+            _ = try await topic.createPartitions(count: count, validateOnly: true)
+            return (topic, before)
         }
         if let assignments = asked.assignments {
             guard assignments.count == count - before else {
@@ -55,7 +55,7 @@ extension RequestHandlers {
         }
         guard !validateOnly else { return }
         try await Refusal.of { () throws(Fault) in
-            _ = try await broker.createPartitions(asked.name, count: count)
+            _ = try await topic.createPartitions(count: count)
         }
         logger.info(
             "gave a topic more partitions",

@@ -67,16 +67,16 @@ extension RequestHandlers {
             replicas: asked.replicationFactor > 0 ? Int(asked.replicationFactor) : nil,
             settings: Dictionary(asked.configs.map { ($0.name, $0.value ?? "") }) { $1 }
         ).dryRun(validateOnly)
-        let broker = try await Refusal.of { () throws(Fault) in
-            let broker = try scope.recording(change).broker(for: .create, onTopic: asked.name)
-            try broker.checkIsNew(asked.name)
-            return broker
+        let admin = try await Refusal.of { () throws(Fault) in
+            let admin = try scope.recording(change).admin(ofTopic: asked.name, for: .create)
+            try admin.checkIsNew()
+            return admin
         }
         let count = try partitionCount(of: asked)
         let overrides = try Self.overrides(asked.configs)
         let topic = try await Refusal.of { () throws(Fault) in
-            try await broker.createTopic(
-                asked.name, partitionCount: count, settings: overrides,
+            try await admin.create(
+                partitionCount: count, settings: overrides,
                 replicas: asked.replicationFactor > 0
                     ? .fixed(Int(asked.replicationFactor)) : .auto,
                 validateOnly: validateOnly)

@@ -61,8 +61,8 @@ extension RequestHandlers {
                 if let name = asked.name { try scope.topic(name, for: .delete) } else {
                     try scope.topic(id: TopicID(asked.topicId), for: .delete)
                 }
-            try await scope.recording(.deleteTopic).broker(for: .delete, onTopic: topic.name)
-                .deleteTopic(topic.name, id: topic.topicID)
+            try await scope.recording(.deleteTopic).admin(ofTopic: topic.name, for: .delete)
+                .delete(id: topic.topicID)
             logger.info("deleted a topic", metadata: ["topic": "\(topic.name)"])
             return topic
         } catch {

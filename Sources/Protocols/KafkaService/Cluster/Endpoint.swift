@@ -62,7 +62,7 @@ extension RequestHandlers {
         let isCutOff = !broker.reachesCluster
         let named = servers.filter {
             (rack == nil || rack == $0.rack)
-                && ($0.isConnected || isCutOff || withLost && broker.isExpected($0))
+                && ($0.isReachable || isCutOff || withLost && broker.isExpected($0))
         }
         return named.compactMap { server in
             // This server's own address is registered a moment after its listener has started.

@@ -101,15 +101,15 @@ extension RequestHandlers {
     private func create(
         _ name: String, in scope: RequestScope
     ) async throws(Fault) -> TopicDescription {
-        let broker = try scope.recording(.createTopic()).broker(for: .create, onTopic: name)
+        let admin = try scope.recording(.createTopic()).admin(ofTopic: name, for: .create)
         do throws(Fault) {
-            let topic = try await broker.createTopic(name, partitionCount: nil, settings: [:])
+            let topic = try await admin.create(partitionCount: nil, settings: [:])
             logger.info(
                 "created a topic that a Kafka client asked for", metadata: ["topic": "\(name)"])
             return topic
         } catch  where error.code == .topicExists {
             // Another client has created the topic meanwhile.
-            return try broker.topic(name)
+            return try admin.description
         }
     }
 

@@ -61,6 +61,13 @@ public nonisolated struct Cordwood_V1_GetClusterStatusResponse: Sendable {
   /// The number of partitions that have fewer replicas with all records than they should.
   public var underReplicatedPartitions: Int32 = 0
 
+  /// The feature level that the cluster uses; 0 for a standalone server and from an earlier release.
+  public var featureLevel: Int32 = 0
+
+  /// The servers that keep the level below the highest one that the responding server knows, by
+  /// their release or by cluster.feature_level_max.
+  public var featureLevelHeldBy: [Int32] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -618,7 +625,7 @@ nonisolated extension Cordwood_V1_GetClusterStatusRequest: SwiftProtobuf.Message
 
 nonisolated extension Cordwood_V1_GetClusterStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".GetClusterStatusResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}healthy\0\u{3}restart_allowed\0\u{1}problems\0\u{1}servers\0\u{1}partitions\0\u{3}leaderless_partitions\0\u{3}under_replicated_partitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}healthy\0\u{3}restart_allowed\0\u{1}problems\0\u{1}servers\0\u{1}partitions\0\u{3}leaderless_partitions\0\u{3}under_replicated_partitions\0\u{3}feature_level\0\u{3}feature_level_held_by\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -633,6 +640,8 @@ nonisolated extension Cordwood_V1_GetClusterStatusResponse: SwiftProtobuf.Messag
       case 5: try { try decoder.decodeSingularInt32Field(value: &self.partitions) }()
       case 6: try { try decoder.decodeSingularInt32Field(value: &self.leaderlessPartitions) }()
       case 7: try { try decoder.decodeSingularInt32Field(value: &self.underReplicatedPartitions) }()
+      case 8: try { try decoder.decodeSingularInt32Field(value: &self.featureLevel) }()
+      case 9: try { try decoder.decodeRepeatedInt32Field(value: &self.featureLevelHeldBy) }()
       default: break
       }
     }
@@ -660,6 +669,12 @@ nonisolated extension Cordwood_V1_GetClusterStatusResponse: SwiftProtobuf.Messag
     if self.underReplicatedPartitions != 0 {
       try visitor.visitSingularInt32Field(value: self.underReplicatedPartitions, fieldNumber: 7)
     }
+    if self.featureLevel != 0 {
+      try visitor.visitSingularInt32Field(value: self.featureLevel, fieldNumber: 8)
+    }
+    if !self.featureLevelHeldBy.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.featureLevelHeldBy, fieldNumber: 9)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -671,6 +686,8 @@ nonisolated extension Cordwood_V1_GetClusterStatusResponse: SwiftProtobuf.Messag
     if lhs.partitions != rhs.partitions {return false}
     if lhs.leaderlessPartitions != rhs.leaderlessPartitions {return false}
     if lhs.underReplicatedPartitions != rhs.underReplicatedPartitions {return false}
+    if lhs.featureLevel != rhs.featureLevel {return false}
+    if lhs.featureLevelHeldBy != rhs.featureLevelHeldBy {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

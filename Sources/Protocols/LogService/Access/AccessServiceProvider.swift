@@ -14,11 +14,11 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
 
     init(_ serviceContext: ServiceContext) { self.serviceContext = serviceContext }
 
-    /// Returns the broker, for an operation on the cluster.
-    private func broker(
+    /// Returns the administration of access, for an operation on the cluster.
+    private func admin(
         for operation: Operation, _ metadata: Metadata, _ context: ServerContext
-    ) throws(Fault) -> Broker {
-        try serviceContext.scope(of: metadata, context).broker(for: operation)
+    ) throws(Fault) -> AccessAdmin {
+        try serviceContext.scope(of: metadata, context).accessAdmin(for: operation)
     }
 
     /// Authorizes a change of the cluster, which the audit records.
@@ -27,11 +27,11 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     private func authorize<Value>(
         _ operation: Operation, in scope: RequestScope, _ change: (Value) -> AuditChange,
         parse: () throws(Fault) -> Value
-    ) throws(Fault) -> (Broker, Value) {
+    ) throws(Fault) -> (AccessAdmin, Value) {
         let parsed = Result(catching: parse)
         var scope = scope
         if case .success(let value) = parsed { scope = scope.recording(change(value)) }
-        return (try scope.broker(for: operation), try parsed.get())
+        return (try scope.accessAdmin(for: operation), try parsed.get())
     }
 
     // MARK: Rules
@@ -41,18 +41,18 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_ListAccessRulesResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
-            let broker = try scope.broker(for: .describe)
+            let admin = try scope.accessAdmin(for: .describe)
             let filter = try request.message.filter.filter()
             // Rules may be stored with either spelling of the principal.
             var (plain, typed) = (filter, filter)
             plain.principal = filter.principal.map(scope.principalName)
             typed.principal = plain.principal.map { Principal.typePrefix + $0 }
-            let rules = broker.accessRules
+            let rules = admin.accessRules
             let selected = rules.rules.filter { plain.selects($0) || typed.selects($0) }
             return .with {
                 $0.rules = selected.map(Cordwood_V1_AccessRule.init)
                 $0.mode = rules.mode.word
-                $0.warnings = broker.ruleReview(topics: scope.topics.map(\.name))
+                $0.warnings = admin.ruleReview(topics: scope.topics.map(\.name))
                     .warnings(for: selected)
             }
         }
@@ -63,7 +63,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_AddAccessRulesResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
-            let (broker, rules) = try authorize(.alter, in: scope, AuditChange.addRules) {
+            let (admin, rules) = try authorize(.alter, in: scope, AuditChange.addRules) {
                 () throws(Fault) -> [AccessRule] in
                 try request.message.rules.map { message throws(Fault) in
                     var rule = try message.rule()
@@ -71,8 +71,8 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                     return rule
                 }
             }
-            try await broker.addAccessRules(rules)
-            let review = broker.ruleReview(topics: scope.topics.map(\.name))
+            try await admin.addAccessRules(rules)
+            let review = admin.ruleReview(topics: scope.topics.map(\.name))
             return .with { $0.warnings = review.warnings(for: rules) }
         }
     }
@@ -82,15 +82,15 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_RemoveAccessRulesResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
-            let (broker, filters) = try authorize(.alter, in: scope, AuditChange.removeRules) {
+            let (admin, filters) = try authorize(.alter, in: scope, AuditChange.removeRules) {
                 () throws(Fault) -> [RuleFilter] in [try request.message.filter.filter()]
             }
             // Rules that are stored for `User:alice` can be removed without those for `alice`.
             var filter = filters[0]
-            if !broker.accessRules.rules.contains(where: filter.selects) {
+            if !admin.accessRules.rules.contains(where: filter.selects) {
                 filter.principal = filter.principal.map(scope.principalName)
             }
-            let removed = Array(try await broker.removeAccessRules([filter]).joined())
+            let removed = Array(try await admin.removeAccessRules([filter]).joined())
             scope.recordResult(.removedRules(removed))
             return .with { $0.rules = removed.map(Cordwood_V1_AccessRule.init) }
         }
@@ -101,12 +101,12 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_CheckAccessResponse> {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
-            let broker = try scope.broker(for: .describe)
+            let admin = try scope.accessAdmin(for: .describe)
             let request = request.message
             let operation = try word(request.operation, "operation", Operation.init(kafkaName:))
             let kind = try word(
                 request.resourceType, "type of resource", ResourceKind.init(kafkaName:))
-            let (rules, name) = (broker.accessRules, scope.principalName(request.principal))
+            let (rules, name) = (admin.accessRules, scope.principalName(request.principal))
             // Administrators are named with a proof, so a name alone is none.
             let decision = rules.decision(
                 operation, on: kind == .cluster ? .cluster : Resource(kind, request.name),
@@ -115,7 +115,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                 $0.allowed = decision.isAllowed
                 if case .rule(let rule) = decision.reason { $0.rule = .init(rule) }
                 $0.mode = rules.mode.word
-                $0.warnings = broker.ruleReview().warnings(forCheckOf: name, from: request.host)
+                $0.warnings = admin.ruleReview().warnings(forCheckOf: name, from: request.host)
             }
         }
     }
@@ -126,10 +126,10 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         try await answer {
             let scope = serviceContext.scope(of: request.metadata, context)
                 .recording(AuditChange("set access mode \(request.message.mode)"))
-            let broker = try scope.broker(for: .alter)
+            let admin = try scope.accessAdmin(for: .alter)
             let mode = try word(request.message.mode, "mode", AccessRules.Mode.init(word:))
-            let wasOff = broker.accessRules.mode == .off
-            try await broker.setAccessMode(
+            let wasOff = admin.accessRules.mode == .off
+            try await admin.setAccessMode(
                 mode, by: scope.caller.principal, from: scope.caller.host)
             // There is no audit while the rules are off, and this act begins it.
             if wasOff { _ = scope.allows(.alter, on: .cluster) }
@@ -143,7 +143,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ListUsersRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListUsersResponse> {
         try await answer {
-            let users = try broker(for: .describe, request.metadata, context).users
+            let users = try admin(for: .describe, request.metadata, context).users
             return .with {
                 $0.users = users.map { user in
                     .with {
@@ -164,11 +164,11 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let change = { (credentials: [ScramCredential]) in
                 AuditChange.setPassword(of: request.user, credentials.map(\.mechanism))
             }
-            let (broker, credentials) = try authorize(.alter, in: scope, change) {
+            let (admin, credentials) = try authorize(.alter, in: scope, change) {
                 () throws(Fault) -> [ScramCredential] in
                 try request.credentials.map { message throws(Fault) in try message.credential() }
             }
-            try await broker.setCredentials(credentials, ofUser: request.user)
+            try await admin.setCredentials(credentials, ofUser: request.user)
             return .init()
         }
     }
@@ -179,7 +179,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         try await answer {
             let user = request.message.user
             try await serviceContext.scope(of: request.metadata, context)
-                .recording(.removePassword(of: user, nil)).broker(for: .alter)
+                .recording(.removePassword(of: user, nil)).accessAdmin(for: .alter)
                 .removeCredentials(ofUser: user)
             return .init()
         }
@@ -191,8 +191,8 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ListQuotasRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListQuotasResponse> {
         try await answer {
-            let broker = try broker(for: .describeConfigs, request.metadata, context)
-            return .with { $0.quotas = broker.quotas.map(Cordwood_V1_Quota.init) }
+            let admin = try admin(for: .describeConfigs, request.metadata, context)
+            return .with { $0.quotas = admin.quotas.map(Cordwood_V1_Quota.init) }
         }
     }
 
@@ -207,12 +207,12 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                 return quota
             }
             let change = { (quotas: [ClientQuota]) in AuditChange.setQuotas(quotas.map(named)) }
-            let (broker, quotas) = try authorize(.alterConfigs, in: scope, change) {
+            let (admin, quotas) = try authorize(.alterConfigs, in: scope, change) {
                 () throws(Fault) -> [ClientQuota] in
                 try request.message.quotas.map { message throws(Fault) in try message.quota() }
             }
-            let stored = Set(broker.quotas.map(\.subject))
-            try await broker.changeQuotas(
+            let stored = Set(admin.quotas.map(\.subject))
+            try await admin.changeQuotas(
                 quotas.map { quota in
                     // A quota that is stored for `User:alice` must stay removable.
                     quota.limit == 0 && stored.contains(quota.subject) ? quota : named(quota)
@@ -227,7 +227,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ListRefusedKeysRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListRefusedKeysResponse> {
         try await answer {
-            let keys = try broker(for: .describe, request.metadata, context).refusedKeys
+            let keys = try admin(for: .describe, request.metadata, context).refusedKeys
             return .with {
                 $0.keys = keys.map { .init(fingerprint: $0.fingerprint, note: $0.note) }
             }
@@ -241,8 +241,10 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let scope = serviceContext.scope(of: request.metadata, context)
             let key = request.message.key
             let fingerprint = Array(key.fingerprint)
-            try await scope.recording(.refuseKey(fingerprint, note: key.note)).broker(for: .alter)
-                .refuseKey(fingerprint, note: key.note, by: scope.caller)
+            try await scope.recording(.refuseKey(fingerprint, note: key.note)).accessAdmin(
+                for: .alter
+            )
+            .refuseKey(fingerprint, note: key.note, by: scope.caller)
             return .init()
         }
     }
@@ -253,7 +255,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         try await answer {
             let fingerprint = Array(request.message.fingerprint)
             let wasRefused = try await serviceContext.scope(of: request.metadata, context)
-                .recording(.acceptKey(fingerprint)).broker(for: .alter).acceptKey(fingerprint)
+                .recording(.acceptKey(fingerprint)).accessAdmin(for: .alter).acceptKey(fingerprint)
             return .with { $0.wasRefused = wasRefused }
         }
     }

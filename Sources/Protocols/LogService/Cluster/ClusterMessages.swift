@@ -6,15 +6,18 @@ internal import LogAPI
 internal import SwiftProtobuf
 
 extension Cordwood_V1_GetClusterStatusResponse {
-    init(_ health: ClusterHealth, serverCount: Int) {
+    init(_ survey: ClusterSurvey) {
         self.init()
+        let health = survey.health
         healthy = health.isHealthy
         restartAllowed = health.allowsRestart
         problems = health.problems.map(Cordwood_V1_ClusterProblem.init)
-        servers = Int32(clamping: serverCount)
+        servers = Int32(clamping: survey.servers.count)
         partitions = Int32(clamping: health.partitionCount)
         leaderlessPartitions = Int32(clamping: health.leaderlessCount)
         underReplicatedPartitions = Int32(clamping: health.underReplicatedCount)
+        featureLevel = Int32(survey.cluster.featureLevel)
+        featureLevelHeldBy = survey.cluster.levelHolders.map { Int32(clamping: $0) }
     }
 }
 

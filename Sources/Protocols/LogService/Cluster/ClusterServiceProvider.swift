@@ -23,11 +23,11 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         try serviceContext.scope(of: metadata, context).broker(for: operation)
     }
 
-    /// Returns the broker, for a change of the cluster that the audit records.
-    private func broker(
+    /// Returns the administration of the cluster, for a change that the audit records.
+    private func admin(
         for change: AuditChange, _ metadata: Metadata, _ context: ServerContext
-    ) throws(Fault) -> Broker {
-        try serviceContext.scope(of: metadata, context).recording(change).broker(for: .alter)
+    ) throws(Fault) -> ClusterAdmin {
+        try serviceContext.scope(of: metadata, context).recording(change).clusterAdmin(for: .alter)
     }
 
     func getClusterStatus(
@@ -35,8 +35,7 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_GetClusterStatusResponse> {
         try await answer {
             let survey = try await broker(for: .describe, request.metadata, context).survey()
-            return Cordwood_V1_GetClusterStatusResponse(
-                survey.health, serverCount: survey.servers.count)
+            return Cordwood_V1_GetClusterStatusResponse(survey)
         }
     }
 
@@ -118,14 +117,14 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         try await answer {
             let change = AuditChange(
                 "set mode of server \(request.message.server) to \(request.message.mode)")
-            let broker = try broker(for: change, request.metadata, context)
+            let admin = try admin(for: change, request.metadata, context)
             let word = request.message.mode
             guard let mode = ServerMode.allCases.first(where: { $0.word == word }) else {
                 throw Fault(
                     .invalidArgument, "a server is open, in maintenance or draining, not '\(word)'")
             }
-            let number = try broker.serverNumber(named: request.message.server)
-            try await broker.setMode(mode, ofServer: number)
+            let number = try admin.serverNumber(named: request.message.server)
+            try await admin.setMode(mode, ofServer: number)
             return .with { $0.server = Int32(clamping: number) }
         }
     }
@@ -135,11 +134,9 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_RemoveServerResponse> {
         try await answer {
             let change = AuditChange("remove server \(request.message.server)")
-            let broker = try broker(for: change, request.metadata, context)
-            let number = try broker.serverNumber(named: request.message.server)
-            let survey = await broker.survey()
-            try await broker.removeServer(number)
-            let key = await broker.refuseKey(ofRemoved: number, in: survey)
+            let admin = try admin(for: change, request.metadata, context)
+            let number = try admin.serverNumber(named: request.message.server)
+            let key = try await admin.removeServerAndKey(number)
             return .with {
                 $0.server = Int32(clamping: number)
                 $0.key = key?.rawValue ?? ""
@@ -154,13 +151,13 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             let change = AuditChange.movePartitions([
                 (request.message.topic, request.message.partition, request.message.servers)
             ])
-            let broker = try broker(for: change, request.metadata, context)
+            let admin = try admin(for: change, request.metadata, context)
             let request = request.message
             try RequestChecks.topicName(request.topic)
             let servers = try request.servers.map { server throws(Fault) in
-                try broker.serverNumber(named: server)
+                try admin.serverNumber(named: server)
             }
-            try await broker.movePartition(request.topic, Int(request.partition), to: servers)
+            try await admin.movePartition(request.topic, Int(request.partition), to: servers)
             return .with { $0.servers = servers.map { Int32(clamping: $0) } }
         }
     }
@@ -173,15 +170,15 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
                 "recover cluster without servers "
                     + request.message.lostServers.joined(separator: ", ")
             ).dryRun(!request.message.confirmed)
-            let broker = try broker(for: change, request.metadata, context)
+            let admin = try admin(for: change, request.metadata, context)
             let request = request.message
             let lost = try request.lostServers.map { server throws(Fault) in
-                try broker.lostServerNumber(named: server)
+                try admin.lostServerNumber(named: server)
             }
             return Cordwood_V1_RecoverClusterResponse(
                 request.confirmed
-                    ? try await broker.recover(without: Set(lost))
-                    : try await broker.losses(without: Set(lost)))
+                    ? try await admin.recover(without: Set(lost))
+                    : try await admin.losses(without: Set(lost)))
         }
     }
 
@@ -190,8 +187,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
     ) async throws -> ServerResponse<Cordwood_V1_BalanceReplicasResponse> {
         try await answer {
             let change = AuditChange("balance replicas").dryRun(request.message.dryRun)
-            let broker = try broker(for: change, request.metadata, context)
-            let (moves, begun) = try await broker.balanceReplicas(dryRun: request.message.dryRun)
+            let admin = try admin(for: change, request.metadata, context)
+            let (moves, begun) = try await admin.balanceReplicas(dryRun: request.message.dryRun)
             return .with {
                 $0.moves = moves.map(Cordwood_V1_ReplicaMove.init)
                 $0.begun = Int32(clamping: begun)

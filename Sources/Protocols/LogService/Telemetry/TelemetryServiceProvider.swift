@@ -45,11 +45,10 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
             _ = try scope.topic(name, for: .describe)
             let (answers, _) = try await serviceContext.askAll(request, context, in: scope) {
                 _ async throws -> Cordwood_V1_DescribeStorageResponse in
-                let broker = try scope.broker(for: .describe, onTopic: name)
-                let partitions = try await broker.storage(ofTopic: name)
+                let partitions = try await scope.admin(ofTopic: name, for: .describe).storage()
                 return .with {
                     $0.partitions = partitions.map {
-                        Cordwood_V1_PartitionStorage($0, at: broker.serverNumber)
+                        Cordwood_V1_PartitionStorage($0, at: serviceContext.broker.serverNumber)
                     }
                 }
             }

@@ -33,9 +33,9 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             let count = request.partitionCount == 0 ? nil : Int(request.partitionCount)
             let change = AuditChange.createTopic(partitions: count, settings: request.settings)
             let topic = try await scope.recording(change.dryRun(request.validateOnly))
-                .broker(for: .create, onTopic: request.name)
-                .createTopic(
-                    request.name, partitionCount: count, settings: request.settings,
+                .admin(ofTopic: request.name, for: .create)
+                .create(
+                    partitionCount: count, settings: request.settings,
                     validateOnly: request.validateOnly)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
@@ -85,8 +85,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             try RequestChecks.topicName(request.name)
             let change = AuditChange.configureTopic(set: request.set, reset: request.reset)
             let topic = try await scope.recording(change)
-                .broker(for: .alterConfigs, onTopic: request.name)
-                .configureTopic(request.name, set: request.set, reset: request.reset)
+                .admin(ofTopic: request.name, for: .alterConfigs)
+                .configure(set: request.set, reset: request.reset)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
     }
@@ -98,8 +98,8 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let name = request.message.name
         return try await answer {
             try RequestChecks.topicName(name)
-            try await scope.recording(.deleteTopic).broker(for: .delete, onTopic: name)
-                .deleteTopic(name)
+            try await scope.recording(.deleteTopic).admin(ofTopic: name, for: .delete)
+                .delete()
             return Cordwood_V1_DeleteTopicResponse()
         }
     }

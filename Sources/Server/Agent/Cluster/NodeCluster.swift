@@ -204,12 +204,16 @@ final class NodeCluster: Sendable {
     }
 
     /// Repeats a change of the cluster until it has a controller that commits it.
-    func insist(_ change: () async throws(Fault) -> Void) async throws(Fault) {
+    ///
+    /// - Parameter waitsForRoom: Whether to repeat it while this server's disk is full, too.
+    func insist(
+        waitsForRoom: Bool = false, _ change: () async throws(Fault) -> Void
+    ) async throws(Fault) {
         var isLogged = false
         while true {
             do throws(Fault) {
                 return try await change()
-            } catch  where error.isPassing {
+            } catch  where error.isPassing || waitsForRoom && error.code == .diskFull {
                 if !isLogged {
                     logger.warning(
                         "the cluster has no controller; waiting for more of its servers",

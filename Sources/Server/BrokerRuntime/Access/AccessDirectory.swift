@@ -6,7 +6,6 @@ internal import ClusterCore
 internal import Logging
 internal import Synchronization
 
-
 /// The access rules, users and refused keys that act on this server.
 ///
 /// The control thread passes it each state; any thread may call.
@@ -51,7 +50,9 @@ final class AccessDirectory: Sendable {
     var ownKey: [UInt8]? { sources.withLock { $0.keys }?.own() }
 
     /// Whether a caller has proven its name, or need not.
-    func knows(_ caller: Caller) -> Bool { caller.principal.proof != .nothing || rules.mode != .enforce }
+    func knows(_ caller: Caller) -> Bool {
+        caller.principal.proof != .nothing || rules.mode != .enforce
+    }
 
     /// Reviews rules with the settings and users of this server.
     ///

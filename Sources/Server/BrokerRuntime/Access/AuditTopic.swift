@@ -118,6 +118,7 @@ final class AuditTopic: Sendable {
         }
         let leader = try queries.leader(of: queries.catalog.partition(Self.name, 0))
         // JSON has no newlines.
-        _ = try await queries.peers.call(leader, AuditCall(bytes: Array(lines.joined(separator: [0x0a]))))
+        _ = try await queries.peers.call(
+            leader, AuditCall(bytes: Array(lines.joined(separator: [0x0a]))))
     }
 }

@@ -60,7 +60,9 @@ public struct GuardedBroker: Sendable {
     }
 
     /// The server's ports for clients.
-    public var clientPorts: [ServerReport.ClientPort] { broker.reporter.clientPorts.withLock { $0 } }
+    public var clientPorts: [ServerReport.ClientPort] {
+        broker.reporter.clientPorts.withLock { $0 }
+    }
 
     /// Sets the server's ports for clients, which its reports name.
     public func setClientPorts(_ ports: [ServerReport.ClientPort]) {

@@ -50,7 +50,8 @@ public struct RequestScope: Sendable {
     /// The name that a request means by a principal: `alice` for Kafka's spelling `User:alice`, unless
     /// a user has the longer name.
     public func principalName(_ text: String) -> String {
-        broker.access.state.user(text) != nil ? text : text.removingBytes(prefix: Principal.typePrefix) ?? text
+        broker.access.state.user(text) != nil
+            ? text : text.removingBytes(prefix: Principal.typePrefix) ?? text
     }
 
     // MARK: The audit

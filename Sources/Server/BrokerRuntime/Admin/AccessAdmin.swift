@@ -49,7 +49,8 @@ public struct AccessAdmin: Sendable {
         _ decide: @escaping @Sendable (AccessState) throws(Fault) -> ([AccessChange], Value)
     ) async throws(Fault) -> Value {
         let value: Value = try await control.request { node, completion in
-            var decided: Result<Value, Fault> = .failure(Fault(.internalError, "nothing was decided"))
+            var decided: Result<Value, Fault> = .failure(
+                Fault(.internalError, "nothing was decided"))
             node.proposals.submit { state throws(Fault) in
                 let (changes, value) = try decide(state.access)
                 decided = .success(value)
@@ -67,7 +68,9 @@ public struct AccessAdmin: Sendable {
     }
 
     private static func parts(of rules: [AccessRule]) -> [[AccessRule]] {
-        stride(from: 0, to: rules.count, by: rulesAtOnce).map { Array(rules[$0...].prefix(rulesAtOnce)) }
+        stride(from: 0, to: rules.count, by: rulesAtOnce).map {
+            Array(rules[$0...].prefix(rulesAtOnce))
+        }
     }
 
     /// Adds access rules; those that exist already are no error.

@@ -23,6 +23,26 @@ public struct ClusterAdmin: Sendable {
     let control: ControlPlane
     let queries: PartitionQueries
     let reporter: ServerReporter
+    let access: AccessAdmin
+
+    /// The number of a server that is given by its number or name.
+    ///
+    /// - Throws: ``Faults/ErrorCode/memberNotFound``.
+    public func serverNumber(named text: String) throws(Fault) -> UInt32 {
+        try queries.view.read { $0.state }.server(named: text).number
+    }
+
+    /// The number of a lost server that is given by its number or name.
+    ///
+    /// A server that was given up already has only its number.
+    ///
+    /// - Throws: ``Faults/ErrorCode/memberNotFound``.
+    public func lostServerNumber(named text: String) throws(Fault) -> UInt32 {
+        if let number = UInt32(text), queries.view.read({ $0.lost.contains(number) }) {
+            return number
+        }
+        return try serverNumber(named: text)
+    }
 
     /// Asks the servers of the cluster for their reports.
     ///
@@ -64,6 +84,15 @@ public struct ClusterAdmin: Sendable {
         try await control.request { $0.servers.remove(number, then: $1) }
     }
 
+    /// Removes a server, and refuses the key of its certificate unless another server may use it.
+    ///
+    /// - Returns: The state of the key; `nil` without TLS.
+    public func removeServerAndKey(_ number: UInt32) async throws(Fault) -> Broker.RemovedKey? {
+        let survey = await survey()
+        try await removeServer(number)
+        return await access.refuseKey(ofRemoved: number, in: survey)
+    }
+
     /// Moves a partition to other servers; returns once that is recorded.
     ///
     /// The new replicas receive the records first, and then replace the others. The partition takes
@@ -100,9 +129,12 @@ public struct ClusterAdmin: Sendable {
             completion(.success((node.view.state, node.view.loads)))
         }
         let sizes = await sizes()
-        let moves = BalancePlan.moves(of: state, on: loads) { sizes[GroupID(topic: $0, partition: $1)] }
+        let moves = BalancePlan.moves(of: state, on: loads) {
+            sizes[GroupID(topic: $0, partition: $1)]
+        }
         let begun =
-            dryRun || moves.isEmpty ? 0 : try await control.request { $0.servers.begin(moves, then: $1) }
+            dryRun || moves.isEmpty
+            ? 0 : try await control.request { $0.servers.begin(moves, then: $1) }
         let names = Dictionary(uniqueKeysWithValues: state.topics.map { ($0.id, $0.name) })
         let named = moves.map { move in
             ReplicaMove(
@@ -116,7 +148,8 @@ public struct ClusterAdmin: Sendable {
     private func sizes() async -> [GroupID: UInt64] {
         let partitions = queries.catalog.all.flatMap(\.partitions)
         var sizes: [GroupID: UInt64] = [:]
-        for (partition, found) in zip(partitions, await queries.describe(partitions)) where found.isKnown {
+        for (partition, found) in zip(partitions, await queries.describe(partitions))
+        where found.isKnown {
             sizes[partition.group] = found.sizeBytes
         }
         return sizes

@@ -9,7 +9,6 @@ public import PartitionRuntime
 internal import Records
 internal import Replication
 
-
 /// Facts about partitions, whichever server leads them.
 public struct PartitionQueries: Sendable {
     let catalog: Catalog
@@ -23,12 +22,16 @@ public struct PartitionQueries: Sendable {
     public func leadership(of id: TopicID, partition number: Int) -> PartitionLeadership? {
         guard let placements = catalog[id]?.topic.placements, placements.indices.contains(number)
         else { return nil }
-        return view.read { $0.leadership(of: GroupID(topic: id, partition: number), placements[number]) }
+        return view.read {
+            $0.leadership(of: GroupID(topic: id, partition: number), placements[number])
+        }
     }
 
     /// The server to ask as a partition's leader; this one if no other can lead it.
     func leader(of partition: Partition) throws(Fault) -> UInt32 {
-        guard !partition.isLeading, view.read({ $0.state.servers.count > 1 }) else { return view.own }
+        guard !partition.isLeading, view.read({ $0.state.servers.count > 1 }) else {
+            return view.own
+        }
         guard let leader = view.read({ $0.leader(of: partition.group)?.server }), leader != view.own
         else { throw Fault(.notLeader, "\(partition.name) has no leader at the moment") }
         return leader
@@ -112,7 +115,8 @@ public struct PartitionQueries: Sendable {
         else { return [] }
         let leader = reachable.filter { $0 == leadership.leader }
         guard !partition.isHere else { return leader }
-        return leader + leadership.replicas.filter { $0 != leadership.leader && reachable.contains($0) }
+        return leader
+            + leadership.replicas.filter { $0 != leadership.leader && reachable.contains($0) }
     }
 
     private func ask(
@@ -125,7 +129,8 @@ public struct PartitionQueries: Sendable {
                     // Another server is asked instead.
                     let found = (try? await peers.call(server, call))?.partitions ?? []
                     guard found.count == places.count else { return [] }
-                    return zip(places, found).compactMap { place, found in found.map { (place, $0) } }
+                    return zip(places, found).compactMap { place, found in found.map { (place, $0) }
+                    }
                 }
             }
             return await group.reduce(into: []) { $0 += $1 }
@@ -139,7 +144,9 @@ public struct PartitionQueries: Sendable {
     /// - Throws: ``Faults/ErrorCode/notLeader`` if there is no leader at the moment;
     ///   ``Faults/ErrorCode/unreachable`` and ``Faults/ErrorCode/deadlineExceeded`` if it does not
     ///   answer; errors of ``Partition/find(_:)``.
-    public func find(_ query: OffsetQuery, in partition: Partition) async throws(Fault) -> FoundOffset {
+    public func find(_ query: OffsetQuery, in partition: Partition) async throws(Fault)
+        -> FoundOffset
+    {
         let leader = try leader(of: partition)
         guard leader != view.own else { return try await partition.find(query) }
         return try await peers.call(leader, FindCall(group: partition.group, query: query)).found
@@ -148,8 +155,11 @@ public struct PartitionQueries: Sendable {
     /// Measures the records after a committed offset at the partition's leader.
     func backlog(of partition: Partition, from committed: Offset) async throws(Fault) -> Backlog {
         let leader = try leader(of: partition)
-        guard leader != view.own else { return try await Backlog.measure(partition, from: committed) }
-        let call = BacklogCall(group: partition.group, committed: committed, now: replicas.disk.clock.now)
+        guard leader != view.own else {
+            return try await Backlog.measure(partition, from: committed)
+        }
+        let call = BacklogCall(
+            group: partition.group, committed: committed, now: replicas.disk.clock.now)
         return try await peers.call(leader, call).backlog
     }
 
@@ -171,7 +181,8 @@ public struct PartitionQueries: Sendable {
         }
         peers.register(BacklogCall.self) { call throws(Fault) in
             BacklogCall.Response(
-                backlog: try await Backlog.measure(ledPartition(of: call.group), from: call.committed))
+                backlog: try await Backlog.measure(
+                    ledPartition(of: call.group), from: call.committed))
         }
     }
 

@@ -11,7 +11,6 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 
-
 /// Reports on this server, and collects the reports of the others.
 final class ServerReporter: Sendable {
     /// The server's ports for clients, once it listens.
@@ -36,7 +35,8 @@ final class ServerReporter: Sendable {
         self.access = access
         self.gossip = gossip
         self.members = members
-        queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report) }
+        queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report)
+        }
         queries.peers.register(ReportCall.self) { [self] _ throws(Fault) in
             ReportCall.Response(try await report())
         }
@@ -72,7 +72,9 @@ final class ServerReporter: Sendable {
     private func answer(of server: UInt32) async -> ClusterSurvey.Answer? {
         let asked = disk.clock.now.rawValue
         // The survey names servers without an answer.
-        guard let report = try? await queries.peers.call(server, ReportCall()).report else { return nil }
+        guard let report = try? await queries.peers.call(server, ReportCall()).report else {
+            return nil
+        }
         // Its clock was read in the middle, as far as is known.
         let middle = asked + (disk.clock.now.rawValue - asked) / 2
         return ClusterSurvey.Answer(report, clockLead: report.time - middle)
@@ -80,7 +82,8 @@ final class ServerReporter: Sendable {
 
     /// Asks all servers of the cluster for their clients; returns within a second.
     func surveyClients() async -> [(server: UInt32, answer: Result<ClientReport, Fault>)] {
-        await withTaskGroup(of: (server: UInt32, answer: Result<ClientReport, Fault>).self) { group in
+        await withTaskGroup(of: (server: UInt32, answer: Result<ClientReport, Fault>).self) {
+            group in
             for server in view.read({ $0.others + [$0.own] }) {
                 group.addTask { (server, await self.clientReport(of: server)) }
             }
@@ -92,7 +95,8 @@ final class ServerReporter: Sendable {
         do throws(Fault) {
             return .success(try await queries.peers.call(server, ClientsCall()).report)
         } catch  where error.code == .invalidArgument {
-            return .failure(Fault(.invalidArgument, "it runs an earlier release, which does not tell"))
+            return .failure(
+                Fault(.invalidArgument, "it runs an earlier release, which does not tell"))
         } catch {
             return .failure(error)
         }
@@ -111,7 +115,8 @@ final class ServerReporter: Sendable {
             lacksSeeds: gossip?.lacksSeeds ?? false,
             gossipTrouble: gossip?.state == .failed ? gossip?.detail ?? "" : "",
             leaderships: leaderships, failures: failures,
-            refusals: refusals.present(at: now, besides: members), oldCopies: refusals.oldCopies(at: now),
+            refusals: refusals.present(at: now, besides: members),
+            oldCopies: refusals.oldCopies(at: now),
             plaintext: settings.plaintext, key: access.ownKey ?? [], ruleFiles: access.ruleFiles,
             clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries

@@ -6,7 +6,6 @@ public import Coordinators
 public import Faults
 internal import PartitionRuntime
 
-
 /// Creates, changes and deletes topics; any server of a cluster takes these requests.
 ///
 /// When a call returns, the change acts on this server and on all others that respond within a second.
@@ -19,7 +18,9 @@ public struct TopicAdmin: Sendable {
     /// Tools that create a topic if it is missing rely on this error taking precedence over any
     /// other.
     public func checkIsNew(_ name: String) throws(Fault) {
-        guard catalog[name] == nil else { throw Fault(.topicExists, "there is a topic \(name) already") }
+        guard catalog[name] == nil else {
+            throw Fault(.topicExists, "there is a topic \(name) already")
+        }
     }
 
     /// Creates a topic; returns once its partitions can be written.
@@ -125,6 +126,8 @@ extension ControlPlane {
 extension [TopicOverride] {
     /// Settings as a request names them, sorted by name.
     init(_ settings: [String: String]) {
-        self = settings.map { TopicOverride(name: $0.key, value: $0.value) }.sorted { $0.name < $1.name }
+        self = settings.map { TopicOverride(name: $0.key, value: $0.value) }.sorted {
+            $0.name < $1.name
+        }
     }
 }

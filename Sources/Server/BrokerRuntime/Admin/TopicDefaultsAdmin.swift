@@ -5,7 +5,6 @@ internal import ControlCore
 public import Coordinators
 public import Faults
 
-
 /// Reads and changes the topic defaults of a cluster.
 public struct TopicDefaultsAdmin: Sendable {
     private let control: ControlPlane
@@ -14,7 +13,9 @@ public struct TopicDefaultsAdmin: Sendable {
 
     /// Administers the defaults through a server.
     public init(_ broker: Broker) {
-        (control, view, configured) = (broker.control, broker.view, broker.settings.configuredDefaults)
+        (control, view, configured) = (
+            broker.control, broker.view, broker.settings.configuredDefaults
+        )
     }
 
     /// Whether the cluster has recorded the defaults; otherwise they are this server's own.

@@ -4,7 +4,6 @@ public import ClusterCore
 public import Coordinators
 public import Faults
 
-
 /// The administration of one topic, for a request that has a right to that topic alone.
 ///
 /// The methods are those of ``TopicAdmin``.
@@ -40,7 +39,8 @@ public struct TopicHandle: Sendable {
 
     /// Changes settings.
     public func configure(
-        set: [String: String], reset: [String], replacesAll: Bool = false, validateOnly: Bool = false
+        set: [String: String], reset: [String], replacesAll: Bool = false,
+        validateOnly: Bool = false
     ) async throws(Fault) -> TopicDescription {
         try await admin.configureTopic(
             name, set: set, reset: reset, replacesAll: replacesAll, validateOnly: validateOnly)

@@ -9,7 +9,6 @@ internal import HostCore
 public import PartitionRuntime
 internal import Threading
 
-
 // The operations of a broker's parts, under the names that embedding programs use.
 extension Broker {
     // MARK: Topics
@@ -66,7 +65,9 @@ extension Broker {
     }
 
     /// See ``PartitionQueries/awaitElection(of:)``.
-    public func awaitElection(of partition: Partition) async { await queries.awaitElection(of: partition) }
+    public func awaitElection(of partition: Partition) async {
+        await queries.awaitElection(of: partition)
+    }
 
     /// See ``PartitionQueries/describe(_:)``.
     public func describe(_ partitions: [Partition]) async -> [PartitionDescription] {
@@ -74,7 +75,9 @@ extension Broker {
     }
 
     /// See ``PartitionQueries/find(_:in:)``.
-    public func find(_ query: OffsetQuery, in partition: Partition) async throws(Fault) -> FoundOffset {
+    public func find(_ query: OffsetQuery, in partition: Partition) async throws(Fault)
+        -> FoundOffset
+    {
         try await queries.find(query, in: partition)
     }
 
@@ -94,7 +97,9 @@ extension Broker {
     }
 
     /// The size and the free space of the data directory's disk, in bytes.
-    public func space() async throws(Fault) -> (total: UInt64, free: UInt64) { try await reporter.space() }
+    public func space() async throws(Fault) -> (total: UInt64, free: UInt64) {
+        try await reporter.space()
+    }
 
     /// See ``ClusterAdmin/setMode(_:ofServer:)``.
     public func setMode(_ mode: ServerMode, ofServer number: UInt32) async throws(Fault) {
@@ -107,7 +112,9 @@ extension Broker {
     }
 
     /// See ``ClusterAdmin/movePartition(_:_:to:)``.
-    public func movePartition(_ topic: String, _ number: Int, to servers: [UInt32]) async throws(Fault) {
+    public func movePartition(_ topic: String, _ number: Int, to servers: [UInt32])
+        async throws(Fault)
+    {
         try await clusterAdmin.movePartition(topic, number, to: servers)
     }
 
@@ -166,7 +173,9 @@ extension Broker {
     ) async throws(Fault) { try await accessAdmin.setAccessMode(mode, by: principal, from: host) }
 
     /// See ``AccessAdmin/setCredentials(_:ofUser:)``.
-    public func setCredentials(_ credentials: [ScramCredential], ofUser name: String) async throws(Fault) {
+    public func setCredentials(_ credentials: [ScramCredential], ofUser name: String)
+        async throws(Fault)
+    {
         try await accessAdmin.setCredentials(credentials, ofUser: name)
     }
 
@@ -181,7 +190,9 @@ extension Broker {
     }
 
     /// See ``AccessAdmin/refuseKey(_:note:by:)``.
-    public func refuseKey(_ fingerprint: [UInt8], note: String, by caller: Caller? = nil) async throws(Fault) {
+    public func refuseKey(_ fingerprint: [UInt8], note: String, by caller: Caller? = nil)
+        async throws(Fault)
+    {
         try await accessAdmin.refuseKey(fingerprint, note: note, by: caller)
     }
 
@@ -205,7 +216,8 @@ extension Broker {
     /// Has rules from a file decide on this server, in place of those that the cluster keeps.
     ///
     /// - Parameter hash: SHA-256 of the file and those that belong to it, which servers compare.
-    public func setRules(_ rules: [AccessRule], from file: String, hash: [UInt8] = []) throws(Fault) {
+    public func setRules(_ rules: [AccessRule], from file: String, hash: [UInt8] = []) throws(Fault)
+    {
         guard !catalog.isClosed else { throw .stopping }
         access.setRules(rules, from: file, hash: hash)
     }

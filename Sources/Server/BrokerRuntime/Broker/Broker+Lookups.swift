@@ -9,7 +9,6 @@ internal import HostCore
 public import PartitionRuntime
 public import Records
 
-
 // The state of topics, servers and access, as far as this server has applied the cluster's changes.
 extension Broker {
     // MARK: Topics
@@ -26,7 +25,9 @@ extension Broker {
     }
 
     /// Returns the topic with an id.
-    public func topic(id: TopicID) throws(Fault) -> TopicDescription { try catalog.entry(id).description }
+    public func topic(id: TopicID) throws(Fault) -> TopicDescription {
+        try catalog.entry(id).description
+    }
 
     /// Returns a partition of a topic.
     ///
@@ -61,21 +62,14 @@ extension Broker {
     /// The servers of the cluster, ascending by number; empty for a server without a cluster.
     public var servers: [ServerDescription] { view.read { $0.servers } }
 
-    /// The number of a server that is given by its number or name.
-    ///
-    /// - Throws: ``Faults/ErrorCode/memberNotFound``.
+    /// See ``ClusterAdmin/serverNumber(named:)``.
     public func serverNumber(named text: String) throws(Fault) -> UInt32 {
-        try clusterState.server(named: text).number
+        try clusterAdmin.serverNumber(named: text)
     }
 
-    /// The number of a lost server that is given by its number or name.
-    ///
-    /// A server that was given up already has only its number.
-    ///
-    /// - Throws: ``Faults/ErrorCode/memberNotFound``.
+    /// See ``ClusterAdmin/lostServerNumber(named:)``.
     public func lostServerNumber(named text: String) throws(Fault) -> UInt32 {
-        if let number = UInt32(text), view.read({ $0.lost.contains(number) }) { return number }
-        return try serverNumber(named: text)
+        try clusterAdmin.lostServerNumber(named: text)
     }
 
     /// Whether a server runs as far as this one knows, or did within the last 10 s.

@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import ClusterCore
+internal import CommitLog
 internal import ControlCore
 public import Coordinators
 public import Disk
@@ -15,7 +16,6 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 public import Traces
-
 
 /// Everything that a node stores: its topics, their partitions, and the threads that write them.
 ///
@@ -97,7 +97,8 @@ public final class Broker: Sendable {
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder()
     ) throws(Fault) -> Broker {
         let layout: StoreLayout = link == nil ? .standalone : .clustered
-        let identity = NodeIdentity(store: store.id, membership: layout.hasPeers ? store.membership : nil)
+        let identity = NodeIdentity(
+            store: store.id, membership: layout.hasPeers ? store.membership : nil)
         var controlSettings = settings.control(of: identity, layout: layout)
         if layout.hasPeers {
             controlSettings.holdsGroupLog = try GroupCoordinator.needsMove(in: store.directory)
@@ -114,7 +115,8 @@ public final class Broker: Sendable {
             traces: traces, logger: logger, hooks: hooks(store, peers.link, view, groups))
         do throws(Fault) {
             let spec = ReplicaSpec.metadata(
-                of: identity, segmentSize: settings.metadataSnapshotBytes, hasPeers: layout.hasPeers)
+                of: identity, segmentSize: settings.metadataSnapshotBytes, hasPeers: layout.hasPeers
+            )
             let parts = ControlThread.Parts(
                 control: control, view: view, store: store, replicas: replicas,
                 metadata: try replicas.openInternal(spec, batchSizeMax: 64 << 20),
@@ -129,7 +131,8 @@ public final class Broker: Sendable {
     }
 
     private static func hooks(
-        _ store: ServerStore, _ link: any ClusterLink, _ view: SharedView, _ groups: GroupCoordinator
+        _ store: ServerStore, _ link: any ClusterLink, _ view: SharedView,
+        _ groups: GroupCoordinator
     ) -> ReplicaHooks {
         var hooks = ReplicaHooks()
         hooks.send = { message in
@@ -143,7 +146,8 @@ public final class Broker: Sendable {
     }
 
     private init(
-        _ parts: ControlThread.Parts, _ settings: BrokerSettings, _ controlSettings: ControlSettings,
+        _ parts: ControlThread.Parts, _ settings: BrokerSettings,
+        _ controlSettings: ControlSettings,
         gossip: (any ServerGossip)?, members: ServerRegistry?
     ) throws(Fault) {
         let thread = try ControlThread(controlSettings, parts)
@@ -151,7 +155,9 @@ public final class Broker: Sendable {
         self.settings = settings
         (nodeID, storeID, layout) = (settings.nodeID, parts.store.id.text, controlSettings.layout)
         (control, view, catalog, peers) = (parts.control, parts.view, parts.catalog, parts.peers)
-        (replicas, metadata, access, groups) = (parts.replicas, parts.metadata, parts.access, parts.groups)
+        (replicas, metadata, access, groups) = (
+            parts.replicas, parts.metadata, parts.access, parts.groups
+        )
         store = Mutex(parts.store)
         usage = access.usage
         clients = ClientTable(clock: disk.clock)
@@ -161,8 +167,10 @@ public final class Broker: Sendable {
             settings, queries: queries, access: access, clients: clients, gossip: gossip,
             members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
-        clusterAdmin = ClusterAdmin(control: control, queries: queries, reporter: reporter)
-        accessAdmin = AccessAdmin(control: control, access: access, reporter: reporter, logger: logger)
+        accessAdmin = AccessAdmin(
+            control: control, access: access, reporter: reporter, logger: logger)
+        clusterAdmin = ClusterAdmin(
+            control: control, queries: queries, reporter: reporter, access: accessAdmin)
         coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
         audit = Audit(logger, topic: AuditTopic(topicAdmin, queries, logger: logger))
         queries.registerCalls()

@@ -11,7 +11,6 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 
-
 /// The topics of the metadata log with their partitions, for lookups by callers.
 ///
 /// Changed by the control thread; any thread may read.

@@ -9,7 +9,6 @@ internal import PartitionRuntime
 internal import Records
 internal import Replication
 
-
 /// Finds the coordinators of consumer groups in the cluster, and connects those here to it.
 struct GroupDirectory: Sendable {
     let groups: GroupCoordinator
@@ -21,7 +20,8 @@ struct GroupDirectory: Sendable {
     /// Starts the coordinators of this server.
     func start(areMoving: Bool) {
         queries.peers.register(PositionsCall.self) { call throws(Fault) in
-            guard let positions = await groups.positions(ofPart: call.part, ledBy: call.leader) else {
+            guard let positions = await groups.positions(ofPart: call.part, ledBy: call.leader)
+            else {
                 throw Fault(.notLeader, "server \(view.own) does not coordinate these groups")
             }
             return PositionsCall.Response(positions: positions)
@@ -31,14 +31,17 @@ struct GroupDirectory: Sendable {
             topics: { catalog.topics },
             topic: { name throws(Fault) in try catalog.entry(name).description },
             partition: { id, number throws(Fault) in try catalog.partition(id, number) },
-            find: { query, partition throws(Fault) in try await queries.find(query, in: partition) },
+            find: { query, partition throws(Fault) in try await queries.find(query, in: partition)
+            },
             backlog: { partition, offset throws(Fault) in
                 try await queries.backlog(of: partition, from: offset)
             },
             describe: { await queries.describe($0) },
             // The only error is the lack of a leader.
             hasLeader: { (try? queries.leader(of: $0)) != nil },
-            catchUp: { () throws(Fault) in try await control.request { $0.proposals.catchUp(then: $1) } },
+            catchUp: { () throws(Fault) in
+                try await control.request { $0.proposals.catchUp(then: $1) }
+            },
             clocks: { view.read { $0.clocks } },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },
             remotePositions: { await positions(ofPart: $0) })
@@ -48,7 +51,8 @@ struct GroupDirectory: Sendable {
     private func positions(ofPart part: Int) async -> [GroupPosition]? {
         guard let leader = coordinator(ofPart: part), leader != view.own else { return nil }
         // Earlier releases do not know the call, and another coordinator takes over soon.
-        return try? await queries.peers.call(leader, PositionsCall(part: part, leader: view.own)).positions
+        return try? await queries.peers.call(leader, PositionsCall(part: part, leader: view.own))
+            .positions
     }
 
     /// The server that coordinates the groups of a partition; `nil` if there is none at the moment.

@@ -5,7 +5,6 @@ internal import Faults
 internal import Synchronization
 internal import Threading
 
-
 /// The way to a server's ``ControlCore/ControlNode`` from other threads.
 final class ControlPlane: Sendable {
     /// A command for the ``ControlThread``.
@@ -24,13 +23,16 @@ final class ControlPlane: Sendable {
     ///
     /// A cancelled caller does not wait for it; the operation goes on.
     func request<Value: Sendable>(
-        _ operation: @escaping @Sendable (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void
+        _ operation:
+            @escaping @Sendable (ControlNode, @escaping Completion<Value>) throws(Fault) -> Void
     ) async throws(Fault) -> Value {
         try await submit { node, reply in node.request(operation, reply: reply) }
     }
 
     /// Has the control plane answer a call of a server.
-    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async throws(Fault) -> [UInt8] {
+    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async throws(Fault)
+        -> [UInt8]
+    {
         try await submit { $0.answer(kind: kind, payload: payload, from: caller, reply: $1) }
     }
 
@@ -54,7 +56,9 @@ private final class Reply<Value: Sendable>: Sendable {
 
     func value() async throws(Fault) -> Value {
         try await waiter.wait()
-        guard let value = stored.withLock({ $0 }) else { preconditionFailure("a reply without a value") }
+        guard let value = stored.withLock({ $0 }) else {
+            preconditionFailure("a reply without a value")
+        }
         return value
     }
 }

@@ -13,7 +13,6 @@ internal import Records
 internal import Replication
 internal import Threading
 
-
 /// The thread that owns the ``ControlCore/ControlNode``: passes it inputs and performs its outputs.
 ///
 /// It blocks while replicas are opened, and never waits for another server.
@@ -118,7 +117,8 @@ final class ControlThread: @unchecked Sendable {
         case .replicas(let command): parts.replicas.perform(command)
         case .topicsChanged(let topics): parts.catalog.show(topics, from: parts.replicas)
         case .ask(let request, let ticket):
-            parts.replicas.request(request) { [queue] in queue.push(.input(.responded(ticket, $0))) }
+            parts.replicas.request(request) { [queue] in queue.push(.input(.responded(ticket, $0)))
+            }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):
             // Unstructured: this thread never waits for another server.
@@ -164,6 +164,7 @@ final class ControlThread: @unchecked Sendable {
             case .error: .error
             }
         let fields = notice.fields.map { ($0.key, Logger.MetadataValue.string($0.value)) }
-        parts.logger.log(level: level, "\(notice.message)", metadata: Logger.Metadata(fields) { $1 })
+        parts.logger.log(
+            level: level, "\(notice.message)", metadata: Logger.Metadata(fields) { $1 })
     }
 }

@@ -7,7 +7,6 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 
-
 /// The copy of the ``ControlCore/ClusterView`` that request handlers read.
 ///
 /// Observations reach it at once, on whichever thread makes them, so leaders are current even while the
@@ -79,7 +78,8 @@ final class SharedView: Sendable {
                 let view = state.view
                 groups = groups.drop { group in
                     guard let leader = view.leader(of: group)?.server else { return false }
-                    return view.isRelayed(leader) || view.isConnected(leader) && !lost.contains(leader)
+                    return view.isRelayed(leader)
+                        || view.isConnected(leader) && !lost.contains(leader)
                 }
                 if let group = groups.first { state.elections.add(waiter, for: group) }
                 return !groups.isEmpty

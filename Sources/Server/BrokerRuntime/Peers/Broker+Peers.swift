@@ -8,7 +8,6 @@ internal import Logging
 internal import PartitionRuntime
 public import Replication
 
-
 // The interface to the connections between servers.
 extension Broker {
     /// Takes a message between replicas.

@@ -7,7 +7,6 @@ internal import PartitionRuntime
 internal import Records
 internal import Replication
 
-
 // Calls about partitions that another server leads. A group is a topic id and an i64 partition; all
 // other fields are i64 unless stated. People wait for the responses, so the timeouts are short.
 
@@ -27,7 +26,9 @@ struct DescribeCall: PeerCall {
 
 extension DescribeCall {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        groups = try reader.listToEnd { reader throws(ByteReader.Malformed) in try reader.wideGroup() }
+        groups = try reader.listToEnd { reader throws(ByteReader.Malformed) in
+            try reader.wideGroup()
+        }
     }
 
     func append(to bytes: inout [UInt8]) { for group in groups { bytes.append(wide: group) } }
@@ -118,7 +119,8 @@ extension FindCall.Response {
     }
 
     func append(to bytes: inout [UInt8]) {
-        bytes.append(fields: [found.offset, found.logStartOffset, found.highWatermark].map(\.rawValue))
+        bytes.append(
+            fields: [found.offset, found.logStartOffset, found.highWatermark].map(\.rawValue))
         if let timestamp = found.timestamp { bytes.append(fields: [timestamp.rawValue]) }
     }
 }
@@ -215,5 +217,7 @@ extension PositionsCall.Response {
 }
 
 extension [UInt8] {
-    fileprivate mutating func append(fields: [Int64]) { for field in fields { appendBigEndian(field) } }
+    fileprivate mutating func append(fields: [Int64]) {
+        for field in fields { appendBigEndian(field) }
+    }
 }

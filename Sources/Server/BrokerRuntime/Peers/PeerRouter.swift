@@ -6,7 +6,6 @@ internal import Faults
 internal import Replication
 internal import Synchronization
 
-
 /// Sends calls to servers, and passes the calls of servers to their handlers.
 ///
 /// A call to this server goes directly to its handler. Any thread may call.
@@ -37,7 +36,8 @@ final class PeerRouter: Sendable {
 
     /// Sets the handler of a call; the control plane answers all kinds without one.
     func register<Call: PeerCall>(
-        _ type: Call.Type, _ handler: @escaping @Sendable (Call) async throws(Fault) -> Call.Response
+        _ type: Call.Type,
+        _ handler: @escaping @Sendable (Call) async throws(Fault) -> Call.Response
     ) {
         let erased: Handler = { payload in
             do throws(Fault) {
@@ -53,7 +53,9 @@ final class PeerRouter: Sendable {
     /// Drops the handlers, which retain the parts that retain this router.
     func close() { handlers.withLock { $0 = [:] } }
 
-    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async -> Result<[UInt8], Fault> {
+    func answer(kind: UInt16, payload: [UInt8], from caller: PeerCaller) async -> Result<
+        [UInt8], Fault
+    > {
         if let handler = handlers.withLock({ $0[kind] }) { return await handler(payload) }
         do throws(Fault) {
             return .success(try await control.answer(kind: kind, payload: payload, from: caller))
@@ -75,7 +77,8 @@ final class PeerRouter: Sendable {
         }
         do throws(Fault) {
             return .success(
-                try await link.call(server, kind: kind.rawValue, payload: payload, timeout: timeout))
+                try await link.call(server, kind: kind.rawValue, payload: payload, timeout: timeout)
+            )
         } catch {
             return .failure(error)
         }

@@ -4,7 +4,6 @@ internal import Bytes
 internal import ClusterCore
 internal import ControlCore
 
-
 /// Asks a server to show that it runs; earlier releases refuse the call, which shows the same.
 struct PresenceCall: PeerCall, EmptyPayload {
     static let kind = PeerCallKind.present

@@ -88,19 +88,24 @@ public final class LocalCluster: Sendable {
                 identity.server = UInt32(number + 1)
                 let node = try ReplicaManager(
                     directory: DataDirectory(path, on: fileSystem, newID: Self.store),
-                    identity: identity, isAlone: false, hasPeers: true, settings: storage, clock: clock,
+                    identity: identity, isAlone: false, hasPeers: true, settings: storage,
+                    clock: clock,
                     meters: ServerMeters(), traces: SpanRecorder(), logger: logger, hooks: hooks)
                 nodes.append(node)
                 let specs = (0..<settings.groupCount).map { Self.spec($0, of: identity, settings) }
                 node.perform(.open(specs, areNew: true))
                 partitions.append(specs.compactMap { node.partition(of: $0.group) })
-                if let fault = partitions[number].lazy.compactMap(\.withdrawal).first { throw fault }
+                if let fault = partitions[number].lazy.compactMap(\.withdrawal).first {
+                    throw fault
+                }
             }
         } catch {
             for node in nodes { node.abandon() }
             throw error
         }
-        for node in nodes { router.state.withLock { $0.nodes[UInt64(node.identity.server)] = node } }
+        for node in nodes {
+            router.state.withLock { $0.nodes[UInt64(node.identity.server)] = node }
+        }
         for node in nodes { node.release() }
         self.nodes = nodes
         self.partitions = partitions
@@ -117,10 +122,13 @@ public final class LocalCluster: Sendable {
         let folder = ReplicaFolder(topic: TopicID(high: 1, low: 0), partition: number)
         let count = settings.directories.count
         // The first voter leads, so each node gets its share.
-        let voters = (0..<count).map { ReplicaID(UInt32(($0 + number) % count + 1), of: store, assignment: 1) }
+        let voters = (0..<count).map {
+            ReplicaID(UInt32(($0 + number) % count + 1), of: store, assignment: 1)
+        }
         var spec = ReplicaSpec(
             group: GroupID(topic: folder.topic, partition: number), topic: "local",
-            content: .partition(folder, topic), place: ReplicaPlace(id: identity.replica, voters: voters),
+            content: .partition(folder, topic),
+            place: ReplicaPlace(id: identity.replica, voters: voters),
             hasPeers: true)
         spec.quietTicks = settings.quietTicks
         spec.relaxesReplication = true

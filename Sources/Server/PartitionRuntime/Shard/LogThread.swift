@@ -325,10 +325,14 @@ extension LogThread {
     /// Carries out the orders up to the first release that has to wait.
     private mutating func carryOutBacklog() {
         while let order = backlog.first {
-            if case .release(let partitions, _) = order,
-                node.isSyncing || partitions.contains(where: { jobs.changeFiles(of: $0.group) })
-            {
-                return
+            switch order {
+            case .release(let partitions, _):
+                guard !node.isSyncing,
+                    !partitions.contains(where: { jobs.changeFiles(of: $0.group) }),
+                    host.mayDiscard()
+                else { return }
+            case .remove: guard host.mayDiscard() else { return }
+            default: break
             }
             carryOut(backlog.removeFirst())
         }
