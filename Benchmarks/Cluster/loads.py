@@ -80,9 +80,11 @@ def end(clients):
 class Librdkafka(Load):
     name = "librdkafka"
 
+    def producer(self):
+        return confluent_kafka.Producer({"bootstrap.servers": self.cluster.kafka}, logger=SILENT)
+
     def run(self):
-        client = confluent_kafka.Producer(
-            {"bootstrap.servers": self.cluster.kafka}, logger=SILENT)
+        client = self.producer()
         for sent in self.values():
             client.produce(self.topic, f"{self.name} {sent}", partition=0,
                            on_delivery=lambda error, _, sent=sent: self.note(error, sent))
@@ -95,6 +97,25 @@ class Librdkafka(Load):
             self.failures.append(str(error))
         else:
             self.answers.append((sent, time.time()))
+
+
+class Idempotent(Librdkafka):
+    """librdkafka with idempotence and `linger.ms=0`. Its debug log is kept with the servers' logs."""
+
+    name = "idempotent"
+
+    def producer(self):
+        settings = {
+            "bootstrap.servers": self.cluster.kafka, "enable.idempotence": True, "linger.ms": 0}
+        if not self.cluster.logs:
+            return confluent_kafka.Producer(settings, logger=SILENT)
+        pathlib.Path(self.cluster.logs).mkdir(exist_ok=True)
+        handler = logging.FileHandler(pathlib.Path(self.cluster.logs) / "librdkafka.log")
+        handler.setFormatter(logging.Formatter("%(created).3f %(message)s"))
+        logger = logging.Logger(self.name)
+        logger.addHandler(handler)
+        return confluent_kafka.Producer(
+            {**settings, "debug": "broker,topic,metadata,eos"}, logger=logger)
 
 
 class KafkaPython(Load):

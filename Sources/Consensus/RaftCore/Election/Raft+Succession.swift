@@ -7,8 +7,12 @@ internal import Positions
 //     leader's node lost ──▶ first heir campaigns at once ──refused for its log──▶ the next heir does
 //                            the others wait for their turn ──────time is over──────────┘
 //
-// All voters know the same members and term, so they agree on the order without a message. With
+// All voters know the same members and leader, so they agree on the order without a message. With
 // random timers, two of them would now and then split the votes, and wait for another timeout.
+//
+// The first heir is a fixed number of places after the lost leader, so successive losses take the
+// leadership around the voters, and not back to the one that has just failed. Clients delay their
+// next connection to that one: librdkafka by up to 10 s.
 extension Raft {
     /// The ticks between the campaigns of two heirs: longer than an election takes.
     private var turn: Int { max(1, settings.electionTicks / 4) }
@@ -25,7 +29,9 @@ extension Raft {
         reportRole(into: &effects)
         let voters = configuration.members.filter { $0 != lost && configuration.isVoter($0) }
         guard !voters.isEmpty else { return }
-        let first = Int((term.rawValue &+ settings.rotation) % UInt64(voters.count))
+        let position = configuration.members.prefix { $0 != lost }.count(where: voters.contains)
+        let count = UInt64(voters.count)
+        let first = Int((UInt64(position) + 1 + settings.rotation % count) % count)
         clock.heirs = Array(voters[first...] + voters[..<first])
         if let early, grant(early, into: &effects) { return }
         guard isSilent else { return takeTurn(into: &effects) }

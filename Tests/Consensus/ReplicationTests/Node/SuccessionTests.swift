@@ -99,6 +99,36 @@ struct SuccessionTests {
         }
     }
 
+    @Test(
+        "successive losses do not return the leadership to the node that failed last",
+        arguments: [0, 1] as [UInt64])
+    func successiveLosses(rotation: UInt64) throws {
+        let harness = NodeHarness(3)
+        harness.firstLeader = 0
+        harness.settings.rotation = rotation
+        try harness.startAll()
+        harness.turn(0)
+        harness.settle()
+        var leaders = [0]
+        for _ in 0..<6 {
+            let lost = try #require(harness.leader)
+            harness.crash(lost)
+            for number in 0..<3 where number != lost {
+                harness.turn(number) { $0.peerIsGone(harness.ids[lost].node) }
+                harness.settle()
+            }
+            leaders.append(try #require(harness.leader))
+            try harness.start(lost)
+            for number in 0..<3 {
+                harness.turn(number) { node in
+                    for id in harness.ids { node.peerIsFound(id.node) }
+                }
+            }
+            harness.run(ticks: harness.settings.electionTicks * 2)
+        }
+        #expect(leaders == (rotation == 0 ? [0, 2, 1, 0, 2, 1, 0] : [0, 1, 2, 0, 1, 2, 0]))
+    }
+
     @Test("followers of a group that announces commits need no tick to learn of them")
     func announcedCommits() throws {
         for isAnnounced in [true, false] {
