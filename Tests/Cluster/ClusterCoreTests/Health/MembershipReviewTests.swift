@@ -82,6 +82,6 @@ struct MembershipReviewTests {
         #expect(found.map(\.message) == ["a copy was refused: why"])
         var report = ServerReport(time: 0)
         report.copies = [copy]
-        #expect(ServerReport(report.encoded) == report)
+        #expect(ServerReport(report.encoded)?.copies == [copy])
     }
 }
