@@ -16,8 +16,8 @@ internal import SimulationCore
 /// The owner of a server's ``HostCore/ReplicaHost``: takes commands in order after a delay, and does the
 /// I/O of its replicas.
 final class ShardThread {
-    /// A command of the control plane; a release waits for a running sync, and the others behind it.
-    private typealias Order = (isRelease: Bool, run: (ReplicaHost) -> Void)
+    /// A command of the control plane; while it is not due, the others wait behind it.
+    private typealias Order = (isDue: (ReplicaHost) -> Bool, run: (ReplicaHost) -> Void)
 
     private(set) var host: ReplicaHost?
 
@@ -116,15 +116,19 @@ final class ShardThread {
         waker.set(after: process.wakeTime()) { [self] in turn() }
     }
 
-    private func order(isRelease: Bool = false, _ run: @escaping (ReplicaHost) -> Void) {
+    private func order(_ run: @escaping (ReplicaHost) -> Void) { order(when: { _ in true }, run) }
+
+    private func order(
+        when isDue: @escaping (ReplicaHost) -> Bool, _ run: @escaping (ReplicaHost) -> Void
+    ) {
         submit { [self] host in
-            backlog.append((isRelease, run))
+            backlog.append((isDue, run))
             runBacklog(host)
         }
     }
 
     private func runBacklog(_ host: ReplicaHost) {
-        while let order = backlog.first, !(order.isRelease && host.node.isSyncing) {
+        while let order = backlog.first, order.isDue(host) {
             backlog.removeFirst().run(host)
         }
     }
@@ -143,11 +147,11 @@ final class ShardThread {
         case .open: preconditionFailure("an opening blocks its caller")
         case .release(let groups, _):
             releasing.formUnion(groups)
-            order(isRelease: true) { [self] host in
+            order(when: { !$0.node.isSyncing && $0.mayDiscard() }) { [self] host in
                 for group in groups { release(group, from: host) }
             }
         case .remove(let folders):
-            order { [self] _ in
+            order(when: { $0.mayDiscard() }) { [self] _ in
                 for folder in folders {
                     process.after(3 * process.diskTime()) { [self] in remove(folder) }
                 }
@@ -329,6 +333,7 @@ final class ShardThread {
 
     private func look(at host: ReplicaHost) {
         _ = host.tend()
+        runBacklog(host)
         let isFull = process.machine.isDiskFull
         if isFull != reported.isFull { report(.diskIsFull(isFull)) }
         let total = process.machine.disk.faults.capacity

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Holds the discarding of a replica back until the events that justify it survive a crash.
+///
+/// A server starts with the events that its journal records as committed, which may be fewer than it had
+/// applied. By such a state it would open a discarded replica again, under the same id but without its
+/// votes and records.
+struct DiscardBarrier {
+    /// The entry of the metadata log that was committed when the wait began.
+    private var needed: LogIndex?
+    /// The length of the journal once it had a record of that entry.
+    private var recordCount: UInt64?
+
+    /// Returns whether the wait is over, and the next call begins another; otherwise asks for the record.
+    mutating func isPassed(at node: ReplicaNode) -> Bool {
+        guard isDurable(at: node) else { return false }
+        (needed, recordCount) = (nil, nil)
+        return true
+    }
+
+    private mutating func isDurable(at node: ReplicaNode) -> Bool {
+        let journal = node.journal
+        // After a failure nothing becomes durable any more, and the server has to be able to stop.
+        guard let metadata = node.replica(of: .metadata), metadata.log.failure == nil,
+            journal.failure == nil
+        else { return true }
+        let commit = needed ?? metadata.raft.commit
+        needed = commit
+        guard journal.record(of: .metadata)?.commit ?? .zero >= commit else {
+            // On a full disk, the removal of folders may be the only way to make room.
+            return !node.recordCommit(commit, of: metadata)
+        }
+        let count = recordCount ?? journal.count
+        recordCount = count
+        // A compaction shortens the journal.
+        return journal.syncedCount >= min(count, journal.count)
+    }
+}
