@@ -192,7 +192,10 @@ final class NodeCluster: Sendable {
     /// Has the cluster record this server's start, as soon as it has a controller.
     func record(_ start: ServerStart, by broker: Broker) async throws(Fault) {
         do throws(Fault) {
-            try await insist { () throws(Fault) in try await broker.join(start) }
+            // A member on a full disk serves reads until it can record its start.
+            try await insist(waitsForRoom: start.incarnation > 1) { () throws(Fault) in
+                try await broker.join(start)
+            }
         } catch  where error.code == .memberNotFound {
             // The others accept a removed server for a few seconds, and earlier releases for ever.
             throw removal

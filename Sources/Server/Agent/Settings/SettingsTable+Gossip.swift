@@ -17,7 +17,7 @@ extension SettingsTable {
             "cluster.expect", \.expectedServers, in: 0...GossipAddress.seedsMax,
             about: """
                 The number of servers that found a cluster together. gossip.seeds has to name just \
-                these, in the same order everywhere. Once all of them are up, with empty data \
+                these, in the same order everywhere. Once all of them are up, with unused data \
                 directories, the first one founds the cluster, and the others join. So all servers can \
                 have the same file. With 0, a new server with seeds never founds a cluster.
                 """),

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import BrokerRuntime
-internal import ClusterCore
+package import ClusterCore
 
 /// Decides which servers to connect to, and at which addresses.
 ///
@@ -14,9 +13,9 @@ internal import ClusterCore
 /// 2. that of a living member of gossip, unless the state has a later start;
 /// 3. that of its recorded start;
 /// 4. any other that gossip shows.
-struct PeerBook {
+package struct PeerBook: Sendable {
     /// The connected servers that have told their addresses.
-    var introduced: [PeerServer] = []
+    package var introduced: [PeerServer] = []
     /// The other members in the cluster's state.
     private var named: [PeerServer] = []
     /// The highest number that the cluster had given in this state.
@@ -26,14 +25,16 @@ struct PeerBook {
     /// The other servers that gossip shows.
     private var gone: [PublishedServer] = []
 
+    package init() {}
+
     /// Sets the other members of the cluster, and the highest number that it has given.
-    mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
+    package mutating func setNamed(_ members: [PeerServer], lastServer: UInt32) {
         named = members
         self.lastServer = lastServer
     }
 
     /// Takes the members that gossip shows.
-    mutating func setMembers(_ members: [ClusterMember]) {
+    package mutating func setMembers(_ members: [ClusterMember]) {
         living = members.filter { $0.status == .alive }.compactMap(PublishedServer.init)
         gone = members.filter { $0.status != .alive }.compactMap(PublishedServer.init)
     }
@@ -43,7 +44,7 @@ struct PeerBook {
     /// - Parameters:
     ///   - cluster: The id of this server's cluster.
     ///   - own: This server's number.
-    func servers(of cluster: StoreID, besides own: UInt32) -> [PeerServer] {
+    package func servers(of cluster: StoreID, besides own: UInt32) -> [PeerServer] {
         let living = living.filter { $0.cluster == cluster && !$0.address.isEmpty }
         let published = gone.filter { $0.cluster == cluster && !$0.address.isEmpty } + living
         var wanted = named

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import BrokerRuntime
-internal import ClusterCore
+package import ClusterCore
 
 /// Decides which servers may connect, by what this server knows of the cluster's members.
 ///
@@ -14,28 +13,36 @@ internal import ClusterCore
 ///   stop if that lasts.
 ///
 /// Times are milliseconds of a clock that never jumps.
-struct PeerJudge {
+package struct PeerJudge: Sendable {
     /// Another server, as it introduces itself on one connection.
-    struct Peer: Equatable {
+    package struct Peer: Sendable, Equatable {
         /// Its number; 0 before its admission.
-        var server: UInt32
-        var store: UInt128
-        var start: StartID
+        package var server: UInt32
+        package var store: UInt128
+        package var start: StartID
         /// Its earlier starts that may be recorded; empty from an earlier release.
-        var lineage: [StartID] = []
+        package var lineage: [StartID] = []
         /// `node.id`.
-        var name = ""
+        package var name = ""
         /// `cluster.name`; empty from an earlier release, and unless it opened the connection.
-        var clusterName = ""
+        package var clusterName = ""
         /// Its address for other servers; empty in the same cases.
-        var address = ""
+        package var address = ""
+
+        package init(
+            server: UInt32, store: UInt128, start: StartID, lineage: [StartID] = [], name: String = "",
+            clusterName: String = "", address: String = ""
+        ) {
+            (self.server, self.store, self.start, self.lineage) = (server, store, start, lineage)
+            (self.name, self.clusterName, self.address) = (name, clusterName, address)
+        }
     }
 
     /// Why a server may not connect.
-    struct Refusal: Equatable {
-        var reason: String
+    package struct Refusal: Sendable, Equatable {
+        package var reason: String
         /// Whether the server can never connect with its data directory.
-        var isFinal = false
+        package var isFinal = false
     }
 
     /// A start on a copy of a member's data directory, which was refused.
@@ -48,18 +55,18 @@ struct PeerJudge {
 
     /// The time after which a member that is still connected has outlived a later start on its
     /// store: twice that in which the connections of a dead server close.
-    static let overlapMax: Int64 = 10_000
+    package static let overlapMax: Int64 = 10_000
     /// The time for which a refused copy is reported.
-    static let reportAge: Int64 = 600_000
+    package static let reportAge: Int64 = 600_000
     /// The limit of copies that are remembered.
     private static let copiesMax = 16
 
     /// This server's number; 0 before its admission.
-    var own: UInt32 = 0
+    package var own: UInt32 = 0
     /// This server's `cluster.name`.
-    var clusterName = ""
+    package var clusterName = ""
     /// The servers that were given up as lost for good.
-    var lost: Set<UInt32> = []
+    package var lost: Set<UInt32> = []
     /// The other members by number; empty while they are not known.
     private var members: [UInt32: PeerServer] = [:]
     /// The highest number that the cluster had given in the state that names the members.
@@ -71,11 +78,13 @@ struct PeerJudge {
     /// Ascending by their last attempts.
     private var copies: [Copy] = []
 
+    package init() {}
+
     /// The numbers of the other members.
-    var numbers: Set<UInt32> { Set(members.keys) }
+    package var numbers: Set<UInt32> { Set(members.keys) }
 
     /// Sets the other members of the cluster, and the highest number that it has given.
-    mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
+    package mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
         self.members = Dictionary(members.map { ($0.number, $0) }) { $1 }
         self.lastServer = lastServer
         // An old copy may have connected while its later starts were not known here.
@@ -89,7 +98,7 @@ struct PeerJudge {
     /// - Returns: Whether two starts of one server are connected now, so that all connections must be
     ///   judged again.
     @discardableResult
-    mutating func opened(to other: Peer) -> Bool {
+    package mutating func opened(to other: Peer) -> Bool {
         guard other.server != 0 else { return false }
         connections.append(other)
         if members[other.server] != nil, holder(of: other)?.start == other.start {
@@ -101,12 +110,12 @@ struct PeerJudge {
     }
 
     /// Notes the end of a connection that had opened.
-    mutating func closed(to other: Peer) {
+    package mutating func closed(to other: Peer) {
         if let place = connections.firstIndex(of: other) { connections.remove(at: place) }
     }
 
     /// The connected servers that have told their addresses, ascending by number.
-    var introduced: [PeerServer] {
+    package var introduced: [PeerServer] {
         var servers: [PeerServer] = []
         for peer in connections
         where !peer.address.isEmpty && holder(of: peer)?.start == peer.start
@@ -131,7 +140,7 @@ struct PeerJudge {
     // MARK: Verdicts
 
     /// Returns why to refuse a server; `nil` accepts it.
-    mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
+    package mutating func judge(_ other: Peer, at now: Int64) -> Refusal? {
         let number = other.server
         if hasAnotherName(other) {
             let refusal = Refusal(
@@ -160,7 +169,7 @@ struct PeerJudge {
     }
 
     /// Returns why a server can never connect with its data directory; `nil` if it may.
-    func dismissal(of other: Peer) -> Refusal? {
+    package func dismissal(of other: Peer) -> Refusal? {
         let number = other.server
         // This server may be the copy, whose state says nothing about the original.
         guard number != 0, !hasAnotherName(other) else { return nil }
@@ -186,12 +195,12 @@ struct PeerJudge {
     }
 
     /// The refusal of a server that was removed.
-    static func removal(of server: UInt32) -> Refusal {
+    package static func removal(of server: UInt32) -> Refusal {
         Refusal(reason: "server \(server) was removed from the cluster", isFinal: true)
     }
 
     /// Whether a server lacks the latest start that this server's state of the cluster has of it.
-    func isOldCopy(_ other: Peer) -> Bool {
+    package func isOldCopy(_ other: Peer) -> Bool {
         guard !hasAnotherName(other), let member = members[other.server],
             member.store == other.store, let recorded = member.start, other.start != recorded
         else { return false }
@@ -209,7 +218,7 @@ struct PeerJudge {
     // MARK: Copies
 
     /// The copies of members that were refused lately, in the order of their last attempts.
-    func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
+    package func refusedCopies(at now: Int64) -> [ServerReport.Refusal] {
         copies.filter { now - $0.lastAttempt < Self.reportAge }.map { copy in
             let place = copy.peer.address.isEmpty ? "" : " at \(copy.peer.address)"
             return ServerReport.Refusal(
