@@ -111,7 +111,7 @@ package final class ReplicaManager: Sendable {
         return partition
     }
 
-    private func open(_ specs: [ReplicaSpec], areNew: Bool) {
+    private func openReplicas(_ specs: [ReplicaSpec], areNew: Bool) {
         let places = specs.map { spec -> ReplicaOpener.Place in
             guard let settings = spec.topicSettings else {
                 preconditionFailure("\(spec.name) is an internal log, not a topic's partition")
@@ -138,7 +138,7 @@ package final class ReplicaManager: Sendable {
     /// Only `open` blocks: until the partitions can be looked up. Any thread may pass `host`.
     package func perform(_ command: ReplicaCommand) {
         switch command {
-        case .open(let specs, let areNew): open(specs, areNew: areNew)
+        case .open(let specs, let areNew): openReplicas(specs, areNew: areNew)
         case .release(let groups, let fault):
             for (shard, released) in route(groups.compactMap(partitions.remove), by: \.group) {
                 shard.release(released, because: fault)
