@@ -22,6 +22,9 @@ package final class Proposals {
 
     private struct Proposal {
         var decide: Decision
+        /// The time until which it waits for a controller.
+        var deadline: Int64
+        /// Milliseconds for which it retries once it is decided.
         var patience: Int64
         var completion: Completion<[ClusterOutcome]>
     }
@@ -70,23 +73,33 @@ package final class Proposals {
             for case .refused(let fault) in outcomes { throw fault }
             completion(.success(outcomes))
         }
+        enqueue(
+            Proposal(
+                decide: decide, deadline: context.now.milliseconds + Self.patience,
+                patience: Self.patience, completion: checked))
+    }
+
+    /// Waits for a controller outside the queue, where each proposal would hold up the others as long.
+    private func enqueue(_ proposal: Proposal) {
         awaitController(
-            then: step(of: completion) {
-                self.queue.append(
-                    Proposal(decide: decide, patience: Self.patience, completion: checked))
-            })
+            atMost: proposal.deadline - context.now.milliseconds,
+            then: step(of: proposal.completion) { self.queue.append(proposal) })
     }
 
     /// Like ``submit(_:then:)``, with one attempt and no wait for a controller; a refusal is no error.
     func offer(
         _ decide: @escaping Decision, then completion: @escaping Completion<[ClusterOutcome]>
     ) {
-        guard hasController else { return completion(.failure(Self.noController)) }
-        queue.append(Proposal(decide: decide, patience: 0, completion: completion))
+        enqueue(
+            Proposal(
+                decide: decide, deadline: context.now.milliseconds, patience: 0,
+                completion: completion))
     }
 
-    func awaitController(then completion: @escaping Completion<Void>) {
-        context.wait(atMost: Self.patience) {
+    func awaitController(
+        atMost milliseconds: Int64 = Proposals.patience, then completion: @escaping Completion<Void>
+    ) {
+        context.wait(atMost: milliseconds) {
             self.hasController || self.context.failure != nil
         } then: {
             completion($0 ? .success(()) : .failure(Self.noController))
@@ -96,15 +109,15 @@ package final class Proposals {
     /// Decides the next proposal, if none is under way; returns whether there was one.
     func beginNext() -> Bool {
         guard !isBusy, let proposal = queue.popFirst() else { return false }
+        // The controller may have been lost while the proposal was queued.
+        guard hasController || context.failure != nil else {
+            enqueue(proposal)
+            return true
+        }
         isBusy = true
         let finish: Completion<[ClusterOutcome]> = { result in
             self.isBusy = false
             proposal.completion(result)
-        }
-        // Without a controller, each proposal in the queue would hold up the others as long.
-        guard hasController || context.failure != nil else {
-            finish(.failure(Self.noController))
-            return true
         }
         do throws(Fault) {
             try commit(proposal.decide(context.state), patience: proposal.patience, then: finish)
