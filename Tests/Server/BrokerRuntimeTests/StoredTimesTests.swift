@@ -12,6 +12,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("What a broker makes of stored times", .timeLimit(.minutes(10)))
 struct StoredTimesTests {

@@ -54,9 +54,9 @@ struct AccessChangesTests {
     @Test("in files are named in the server's report by their hash")
     func files() async throws {
         let broker = try BrokerFixture.open(SimulatedFileSystem(seed: 3))
-        #expect(try await broker.report().ruleFiles == [])
+        #expect(try await broker.reporter.report().ruleFiles == [])
         try broker.setRules([], from: "policy.csv", hash: [1])
-        #expect(try await broker.report().ruleFiles == [1])
+        #expect(try await broker.reporter.report().ruleFiles == [1])
         await broker.close()
     }
 

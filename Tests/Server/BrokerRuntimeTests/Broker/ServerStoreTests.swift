@@ -3,10 +3,13 @@
 import ClusterCore
 import Disk
 import Faults
+import Records
+import Replication
 import SimulatedDisk
 import Testing
 
 @testable import BrokerRuntime
+@testable import ControlCore
 
 @Suite("A store's place in its cluster")
 struct ServerStoreTests {
@@ -20,8 +23,39 @@ struct ServerStoreTests {
     private func start(asks: Bool) throws -> StartID {
         let store = try ServerStore("/data", on: disk)
         try store.beginStart()
-        if asks { try store.beginRecording() }
-        return try #require(store.membership).start
+        let membership = try #require(store.membership)
+        if asks {
+            try PeerDirectory(context(of: store))
+                .noteRecording(of: event(of: membership.start, server: membership.server))
+        }
+        return membership.start
+    }
+
+    /// Shows server 3 a state of its cluster with one of its starts.
+    private func noteRecorded(_ start: StartID) throws {
+        let store = try ServerStore("/data", on: disk)
+        var state = ClusterState()
+        state.apply(.server(.found(store: StoreID(rawValue: 7), name: "a")))
+        state.apply(.server(.admit(store: StoreID(rawValue: 8), name: "b", silent: nil)))
+        state.apply(.server(.admit(store: store.id, name: "c", silent: nil)))
+        state.apply(event(of: start, server: 3))
+        let context = context(of: store)
+        context.publish(.state(state))
+        try PeerDirectory(context).connect()
+    }
+
+    private func context(of store: ServerStore) -> ControlContext {
+        let identity = NodeIdentity(store: store.id, membership: store.membership)
+        return ControlContext(
+            ControlSettings(name: "c", identity: identity, layout: .clustered),
+            directory: store.directory, now: BrokerClock.system.time, seed: 1)
+    }
+
+    private func event(of start: StartID, server: UInt32) -> ClusterEvent {
+        let start = ServerStart(
+            incarnation: start.incarnation, mark: start.mark, peersAddress: "c:1", grpcAddress: "",
+            kafkaAddress: "", rack: "", release: "test", featureLevel: 0)
+        return .server(.start(server, start))
     }
 
     private func write(_ lines: [String]) throws {
@@ -44,7 +78,7 @@ struct ServerStoreTests {
         #expect(try membership.start == second && second.incarnation == 5)
         #expect(try membership.cluster == cluster && membership.server == 3)
 
-        try ServerStore("/data", on: disk).noteRecorded(second)
+        try noteRecorded(second)
         disk.crash()
         #expect(try membership.lineage.starts == [second])
         let third = try start(asks: false)
@@ -55,7 +89,7 @@ struct ServerStoreTests {
     @Test("is written on a full disk, in the room of the reserve")
     func fullDisk() throws {
         try ServerStore("/data", on: disk).found()
-        let reserve = DiskGuardian.reservePath(in: "/data")
+        let reserve = DataDirectory.reservePath(in: "/data")
         try disk.open(reserve, .create).write([UInt8](repeating: 0, count: 4096), at: 0)
         disk.faults.capacity = disk.usedSpace
         #expect(try start(asks: true).incarnation == 1)

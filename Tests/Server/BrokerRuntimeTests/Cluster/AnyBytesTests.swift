@@ -8,18 +8,20 @@ import Replication
 import Testing
 
 @testable import BrokerRuntime
+@testable import ControlCore
 
 @Suite("Calls and messages of other servers with any bytes", .timeLimit(.minutes(10)))
 struct AnyBytesTests {
     /// Payloads that can be read, by their kinds of calls.
-    private static func readable(_ group: GroupID) -> [(ClusterCall, [UInt8])] {
+    private static func readable(_ group: GroupID) -> [(PeerCallKind, [UInt8])] {
         let queries: [OffsetQuery] = [
             .earliest, .latest, .offset(3), .timestamp(Timestamp(milliseconds: 5)), .last(7),
         ]
-        return queries.map { (.find, PositionQuestion(group, $0).encoded) } + [
-            (.transfer, LeaderTransfer(group: group, heir: 2).encoded),
-            (.backlog, BacklogQuestion(group, from: 5, now: Timestamp(milliseconds: 1)).encoded),
-            (.positions, [UInt8](fields: [0, 1])),
+        let now = Timestamp(milliseconds: 1)
+        return queries.map { (.find, FindCall(group: group, query: $0).encoded) } + [
+            (.transfer, TransferCall(group: group, heir: 2).encoded),
+            (.backlog, BacklogCall(group: group, committed: 5, now: now).encoded),
+            (.positions, PositionsCall(part: 0, leader: 1).encoded),
         ]
     }
 
@@ -37,10 +39,11 @@ struct AnyBytesTests {
             let bytes = (0..<count).map { _ in
                 Bool.random(using: &random) ? 0 : UInt8.random(in: 0...255, using: &random)
             }
-            let kind = UInt16.random(in: 0...16, using: &random)
+            let kind = UInt16.random(
+                in: 0...UInt16(PeerCallKind.allCases.count + 1), using: &random)
             broker.receive(kind: kind, payload: bytes, from: 2)
             // This call waits for changes until they come.
-            if kind != ClusterCall.follow.rawValue {
+            if kind != PeerCallKind.follow.rawValue {
                 _ = await broker.answer(kind: kind, payload: bytes)
             }
             let (call, payload) = readable[Int.random(in: readable.indices, using: &random)]
@@ -50,9 +53,10 @@ struct AnyBytesTests {
             changed.removeLast(Int.random(in: 0...1, using: &random))
             _ = await broker.answer(kind: call.rawValue, payload: changed)
         }
-        let report = try await broker.answer(kind: ClusterCall.report.rawValue, payload: []).get()
+        let report = try await broker.answer(kind: PeerCallKind.report.rawValue, payload: []).get()
         #expect(ServerReport(report) != nil)
-        let clients = try await broker.answer(kind: ClusterCall.clients.rawValue, payload: []).get()
+        let clients = try await broker.answer(kind: PeerCallKind.clients.rawValue, payload: [])
+            .get()
         #expect(ClientReport(clients) == ClientReport())
         await cluster.close()
     }

@@ -11,6 +11,7 @@ import SimulatedDisk
 import Synchronization
 import TestSupport
 import Testing
+import Threading
 
 @testable import BrokerRuntime
 
@@ -44,7 +45,7 @@ final class BrokerCluster: Sendable {
             guard let broker = cluster.broker(server, for: own) else {
                 throw Fault(.unreachable, "server \(server) is down")
             }
-            if kind == ClusterCall.change.rawValue, let waiter = cluster.loseChange(of: server) {
+            if kind == PeerCallKind.change.rawValue, let waiter = cluster.loseChange(of: server) {
                 try await waiter.wait()
             }
             let isKnown = cluster.state.withLock { $0.forgottenCall } != kind
@@ -53,6 +54,7 @@ final class BrokerCluster: Sendable {
             guard !cluster.losesAnswer(toCallWith: payload) else {
                 throw Fault(.unreachable, "the connection to server \(server) was lost")
             }
+            if let wrong = cluster.state.withLock({ $0.falseAnswers[kind] }) { return wrong }
             return try answer.get()
         }
     }
@@ -75,6 +77,8 @@ final class BrokerCluster: Sendable {
         var lostCall: String?
         /// A kind of call that no server knows, as before the release that began with it.
         var forgottenCall: UInt16?
+        /// The answers that replace those of all servers, by kind of call.
+        var falseAnswers: [UInt16: [UInt8]] = [:]
     }
 
     let disks: [SimulatedFileSystem]
@@ -154,12 +158,7 @@ final class BrokerCluster: Sendable {
     /// The number of voters that the leader of a partition knows.
     private func voterCount(of topic: String, _ number: Int) async throws -> Int {
         let broker = try broker(try await leader(of: topic, number))
-        let group = try broker.partition(topic, number).group
-        return try await broker.threads.betweenRounds { thread in
-            guard let members = thread.log(of: group)?.replica.raft.configuration, !members.isJoint
-            else { return .success(0) }
-            return .success(members.voters.count)
-        }
+        return try await broker.voterCount(of: broker.partition(topic, number).group)
     }
 
     private func broker(_ number: UInt32, for other: UInt32) -> Broker? {
@@ -203,8 +202,13 @@ final class BrokerCluster: Sendable {
     }
 
     /// Makes all servers ignorant of a kind of call.
-    func forgetCalls(of kind: ClusterCall) {
+    func forgetCalls(of kind: PeerCallKind) {
         state.withLock { $0.forgottenCall = kind.rawValue }
+    }
+
+    /// Replaces all answers to a kind of call.
+    func answerCalls(of kind: PeerCallKind, with payload: [UInt8]) {
+        state.withLock { $0.falseAnswers[kind.rawValue] = payload }
     }
 
     /// Loses the answer to the next call that contains a text.
@@ -313,20 +317,16 @@ final class BrokerCluster: Sendable {
     func waitForVotes() async throws {
         for number in state.withLock({ $0.brokers.keys.sorted() }) {
             try await eventually("server \(number) knows three voters") {
-                try await voterCount(on: number) == 3
+                try await broker(number).voterCount(of: .metadata) == 3
             }
         }
     }
 
-    /// The number of voters that a server's replica of the metadata log knows.
-    private func voterCount(on number: UInt32) async throws -> Int {
-        try await broker(number).threads.betweenRounds { thread in
-            let log = thread.logs.first { $0.partition.group == .metadata }
-            guard let members = log?.replica.raft.configuration, !members.isJoint else {
-                return .success(0)
-            }
-            return .success(members.voters.count)
-        }
+    /// The running server that has a partition.
+    func server(of partition: Partition) throws -> UInt32 {
+        let owner = running.first { $0.replicas.partition(of: partition.group) === partition }
+        guard let owner else { throw Fault(.notLeader, "\(partition.name) was closed") }
+        return owner.serverNumber
     }
 
     /// Passes a partition on the server that leads it to a request, and repeats that until it
@@ -366,8 +366,7 @@ final class BrokerCluster: Sendable {
             let batch = BrokerFixture.batch(numbers)
             BatchHeader.number(
                 batch.mutableBytes, producerID: producer, epoch: 0, baseSequence: 0)
-            let appended = try await partition.append(batch)
-            return (partition.threads.cluster.own, appended.baseOffset)
+            return (try server(of: partition), try await partition.append(batch).baseOffset)
         }
     }
 
@@ -395,7 +394,7 @@ final class BrokerCluster: Sendable {
             defer { state.lostChanges = [:] }
             return state.lostChanges.values.joined()
         }
-        for waiter in waiters { waiter.wake(.failure(Broker.stopping)) }
+        for waiter in waiters { waiter.wake(.failure(.stopping)) }
         for broker in state.withLock({ $0.brokers }).values { await broker.close() }
     }
 

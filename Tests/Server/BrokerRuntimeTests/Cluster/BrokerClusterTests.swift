@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import BrokerSupport
+import ClusterCore
 import CommitLog
 import Faults
 import Records
+import Replication
 import SimulatedDisk
 import Synchronization
 import TestSupport
 import Testing
+import Threading
 
 @testable import BrokerRuntime
+@testable import ControlCore
+@testable import PartitionRuntime
 
 @Suite("Brokers of a cluster", .timeLimit(.minutes(10)))
 struct BrokerClusterTests {
@@ -50,7 +55,7 @@ struct BrokerClusterTests {
             try await cluster.waitForVotes()
             let broker = try cluster.broker(1)
             try await eventually("server 1 knows who votes") {
-                broker.threads.cluster.controllers.count == 3
+                broker.view.read { $0.controllers.count } == 3
             }
             #expect(broker.reachesCluster)
             try await cluster.crash(3)
@@ -122,24 +127,32 @@ struct BrokerClusterTests {
             let follower = try #require(cluster.running.first { $0.serverNumber != first })
             let partition = try follower.partition("logs", 0)
             try await eventually("the follower has the record") { partition.highWatermark >= 1 }
-            try await follower.threads.onLogThread { thread in
-                thread.finish(because: Broker.stopping)
-                return .success(())
-            }
+            // The stop, the leader's entry and the inspection are carried out in one turn.
+            let hold = await follower.holdLogThread()
+            defer { hold.close() }
+            partition.shard.submit(.order(.stop))
             // The third server makes the majority.
-            var end: Offset?
+            var end = Offset.zero
             try await eventually("the others take a record") {
-                let leader = try cluster.broker(try await cluster.leader(of: "logs"))
-                // On a busy machine it may have been elected, and gets no entries for that reason.
-                guard leader !== follower else { return true }
-                let batch = BrokerFixture.batch(1..<2)
-                end = try await leader.partition("logs", 0).append(batch).baseOffset
-                return true
+                // On a busy machine the follower may have been elected before it was held.
+                for broker in cluster.running where broker !== follower {
+                    let log = try broker.partition("logs", 0)
+                    guard log.isLeading else { continue }
+                    end = try await log.append(BrokerFixture.batch(1..<2)).baseOffset
+                    return true
+                }
+                return false
             }
-            let next = try await follower.threads.onLogThread { thread in
-                .success(thread.log(of: partition.group)?.log.nextOffset)
+            let next: Offset? = await withCheckedContinuation { continuation in
+                partition.shard.submit(
+                    .order(
+                        .inspect { host in
+                            let replica = host.node.replica(of: partition.group)
+                            continuation.resume(returning: replica?.log.nextOffset)
+                        }))
+                hold.close()
             }
-            if let end { #expect(try #require(next) <= end) }
+            #expect(try #require(next) <= end)
         }
     }
 
@@ -147,7 +160,7 @@ struct BrokerClusterTests {
     func shortage() async throws {
         try await withCluster(3) { cluster in
             let follower = try #require(
-                cluster.running.first { !$0.metadata.log.partition.isLeading })
+                cluster.running.first { !$0.metadata.isLeading })
             let disk = cluster.disks[Int(follower.serverNumber) - 1]
             let other = try #require(cluster.running.first { $0 !== follower })
             var faults = FaultPlan()
@@ -155,11 +168,11 @@ struct BrokerClusterTests {
             disk.faults = faults
             _ = try await other.createTopic("first", partitionCount: 1, settings: [:])
             try await eventually("the follower's log of changes has failed") {
-                follower.metadata.log.partition.withdrawal != nil
+                follower.metadata.withdrawal != nil
             }
             disk.faults = FaultPlan()
             try await eventually("the follower's log of changes is open again") {
-                follower.metadata.log.partition.withdrawal == nil
+                follower.metadata.withdrawal == nil
             }
             _ = try await other.createTopic("second", partitionCount: 1, settings: [:])
             try await eventually("the follower knows both topics") {
@@ -204,15 +217,19 @@ struct BrokerClusterTests {
             try await cluster.crash(2)
             try await cluster.crash(3)
             let broker = try cluster.broker(1)
-            let log = broker.metadata.log.partition
-            try await eventually("the leader is lost") { !log.isSettled }
-            let creation = Task {
-                try await broker.createTopic("late", partitionCount: 1, settings: [:])
+            try await eventually("the controller is lost") {
+                try await broker.inspectControl { !$0.proposals.hasController }
             }
-            try await eventually("the change waits") {
-                log.published.withLock { !$0.leaderWaiters.isEmpty }
+            let (begun, begin) = AsyncStream<Void>.makeStream()
+            let creation = Task { () -> AppliedTopic in
+                try await broker.control.request { node, completion throws(Fault) in
+                    defer { begin.finish() }
+                    try node.topics.create(
+                        "late", partitionCount: 1, settings: [], then: completion)
+                }
             }
-            try await broker.control.run { () throws(Fault) in }
+            for await _ in begun {}
+            try await broker.inspectControl { _ in }
             creation.cancel()
             let fault = await #expect(throws: Fault.self) { try await creation.value }
             #expect(fault?.code == .cancelled)
@@ -227,7 +244,7 @@ struct BrokerClusterTests {
         try await withCluster(3) { cluster in
             try await cluster.waitForVotes()
             let controller = try #require(
-                cluster.running.first { $0.metadata.log.partition.isLeading }
+                cluster.running.first { $0.metadata.isLeading }
             ).serverNumber
             let broker = try #require(cluster.running.first { $0.serverNumber != controller })
             cluster.hang(controller)
@@ -241,10 +258,12 @@ struct BrokerClusterTests {
 
     @Test("do other work while a controller does not answer")
     func changeUnderWay() async throws {
-        try await withHangingController { _, broker, _, _ in
-            let hasWorked = Atomic(false)
-            broker.control.submit { hasWorked.store(true, ordering: .releasing) }
-            try await eventually("other work is done") { hasWorked.load(ordering: .acquiring) }
+        try await withHangingController { _, broker, _, change in
+            try await broker.inspectControl { _ in }
+            // Only a change that is still under way can be cancelled.
+            change.cancel()
+            let fault = await #expect(throws: Fault.self) { try await change.value }
+            #expect(fault?.code == .cancelled)
         }
     }
 

@@ -2,14 +2,19 @@
 
 import Bytes
 import ClusterCore
+import CommitLog
 import Disk
 import Faults
 import Records
+import Replication
 import SimulatedDisk
+import Synchronization
 import TestSupport
 import Testing
+import Threading
 
 @testable import BrokerRuntime
+@testable import Coordinators
 
 @Suite("A compacted metadata log", .timeLimit(.minutes(10)))
 struct CompactionTests {
@@ -23,9 +28,7 @@ struct CompactionTests {
     /// Makes a change of about 1 KiB.
     private func change(_ broker: Broker, _ number: Int) async throws {
         let value = "\(number) " + String(repeating: "x", count: 1000)
-        _ = try await broker.runChange { () throws(Fault) in
-            try broker.change(.topic(.setDefaults([TopicOverride(name: "test", value: value)])))
-        }
+        try await broker.change(.topic(.setDefaults([TopicOverride(name: "test", value: value)])))
     }
 
     /// The number of the last change that a broker has carried out; 0 for none.
@@ -35,7 +38,7 @@ struct CompactionTests {
     }
 
     private func state(of broker: Broker) async throws -> ClusterState {
-        try await broker.control.run { () throws(Fault) in broker.metadata.log.state }
+        try await broker.inspectControl { $0.view.state }
     }
 
     private func size(of disk: SimulatedFileSystem) throws -> UInt64 {
@@ -53,12 +56,34 @@ struct CompactionTests {
             for broker in brokers {
                 let disk = cluster.disks[Int(broker.serverNumber) - 1]
                 guard try await state(of: broker) == first, first.deletions.isEmpty,
-                    broker.metadata.log.partition.logStartOffset > .zero,
+                    broker.metadata.logStartOffset > .zero,
                     try size(of: disk) < Self.sizeMax
                 else { return false }
             }
             return true
         }
+    }
+
+    /// Returns once each server has begun two rounds of upkeep, so that the first one is over.
+    private func waitForUpkeep(in cluster: BrokerCluster) async throws {
+        let due = BrokerClock.system.monotonic() + 2000
+        for broker in cluster.running {
+            try await eventually("server \(broker.serverNumber) has kept up") {
+                try await broker.inspectControl { $0.now.milliseconds } > due
+            }
+        }
+    }
+
+    private func hasSnapshot(_ broker: Broker) throws -> Bool {
+        var replay = ClusterReplay(growthMin: Self.growthMin)
+        _ = try broker.metadata.snapshot().replay(
+            from: .zero, of: "metadata", damagedIndex: { _ in }
+        ) {
+            record throws(Fault) in
+            _ = try replay.apply(
+                key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
+        }
+        return replay.snapshot != nil
     }
 
     @Test("gives its state to a server that was away, which removes what was deleted meanwhile")
@@ -73,7 +98,7 @@ struct CompactionTests {
                 try disk.list("/data/partitions").contains { $0.hasPrefix(topic.topicID.text) }
             }
             #expect(try cluster.disks.allSatisfy { try hasFiles($0, of: gone) })
-            let last = try cluster.broker(3).metadata.log.partition.highWatermark
+            let last = try cluster.broker(3).metadata.highWatermark
             try await cluster.crash(3)
             try await broker.deleteTopic("gone")
             // The third server may know a creation that it does not know to be committed.
@@ -84,7 +109,7 @@ struct CompactionTests {
             let later = try await broker.createTopic("gone", partitionCount: 1, settings: [:])
             for number in 1...100 { try await change(broker, number) }
             try await eventually("the log no longer has what the third server lacks") {
-                let start = broker.metadata.log.partition.logStartOffset
+                let start = broker.metadata.logStartOffset
                 return start.rawValue > last.rawValue + 40
             }
             try await eventually("the deletion waits for the third server alone") {
@@ -144,16 +169,13 @@ struct CompactionTests {
             for number in 1...50 { try await change(cluster.broker(1), number) }
             cluster.setFeatureLevel(ClusterState.knownLevel)
             for number in 1...UInt32(3) {
-                for broker in cluster.running {
-                    try await broker.changes.run { () throws(Fault) in
-                        try broker.compactChanges()
-                    }
-                    #expect(broker.metadata.log.replay.snapshot == nil)
-                }
+                try await waitForUpkeep(in: cluster)
+                for broker in cluster.running { #expect(try !hasSnapshot(broker)) }
                 try await cluster.crash(number)
                 try await cluster.start(number)
             }
             try await waitForCompaction(cluster)
+            #expect(try cluster.running.allSatisfy(hasSnapshot))
         }
     }
 
@@ -164,21 +186,25 @@ struct CompactionTests {
         var random = SplitMix64(seed: seed)
         let disk = try GroupFixture.disk(seed: seed)
         var (acknowledged, asked, compacted) = (0, 0, 0)
+        // Snapshots are written once a second, so a second passes after each change.
+        let lead = Atomic<Int64>(0)
+        var clock = BrokerClock.system
+        clock.monotonic = { BrokerClock.system.monotonic() + lead.load(ordering: .relaxed) }
         for _ in 0..<40 {
-            let broker = try BrokerFixture.open(disk) { $0.metadataSnapshotBytes = 4096 }
+            let broker = try BrokerFixture.open(disk, clock: clock) {
+                $0.metadataSnapshotBytes = 4096
+            }
             let last = try await lastChange(broker)
             #expect((acknowledged...asked).contains(last))
             acknowledged = last
-            if broker.metadata.log.partition.logStartOffset > .zero { compacted += 1 }
+            if broker.metadata.logStartOffset > .zero { compacted += 1 }
             disk.crashAfter(calls: Int.random(in: 1...200, using: &random))
             do {
                 while !disk.isStopped {
                     asked += 1
                     try await change(broker, asked)
                     acknowledged = asked
-                    try await broker.changes.run { () throws(Fault) in
-                        try broker.compactChanges()
-                    }
+                    lead.add(1000, ordering: .relaxed)
                 }
             } catch {
                 #expect(disk.isStopped, "\(error)")
@@ -195,7 +221,7 @@ struct OffsetsOfUnknownTopicsTests {
     func deleted() async throws {
         try await withCluster(3) { cluster in
             try await cluster.waitForVotes()
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             let kept = try await cluster.broker(1).createTopic(
                 "kept", partitionCount: 1, settings: [:])
             var gone = kept
@@ -221,7 +247,7 @@ struct OffsetsOfUnknownTopicsTests {
     ) async throws -> (group: String, coordinator: Broker) {
         var found: (String, Broker)?
         try await eventually("a server coordinates a group and is not the controller") {
-            for broker in cluster.running where !broker.metadata.log.partition.isLeading {
+            for broker in cluster.running where !broker.metadata.isLeading {
                 let group = (0..<24).map { "group-\($0)" }
                     .first { broker.groups.coordinator(of: $0) != nil }
                 if let group { found = (group, broker) }
@@ -239,14 +265,13 @@ struct OffsetsOfUnknownTopicsTests {
         }
         try await withCluster(3, changing: settings) { cluster in
             try await cluster.waitForVotes()
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             let (group, coordinator) = try await groupBesideController(in: cluster)
             let controller = try #require(
-                cluster.running.first { $0.metadata.log.partition.isLeading })
+                cluster.running.first { $0.metadata.isLeading })
             let groups = try #require(coordinator.groups.coordinator(of: group))
-            // The news of the topic waits behind this job.
-            let hold = BlockingQueue<Void>()
-            coordinator.control.submit { _ = hold.takeOne() }
+            // The news of the topic waits meanwhile.
+            let hold = await coordinator.holdControlThread()
             defer { hold.close() }
             // It waits until all servers have heard of the topic.
             let creation = Task {
@@ -258,12 +283,12 @@ struct OffsetsOfUnknownTopicsTests {
             let topic = try controller.topic("new")
             #expect(await GroupFixture.commit(coordinator, group, topic, [0: 5]) == [nil])
             let id = topic.topicID.number
-            #expect(!coordinator.hasTopic(id))
-            let deletion = coordinator.deleteOffsets(ofUnknown: [id], in: groups)
+            #expect(!coordinator.hasPartition("new", 0))
+            let deletion = groups.deleteOffsets(ofUnknown: [id])
             hold.close()
             await deletion.value
             _ = try await creation.value
-            #expect(coordinator.hasTopic(id))
+            #expect(coordinator.hasPartition("new", 0))
             #expect(await GroupFixture.committed(coordinator, group, "new", 1) == [5])
         }
     }

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import ControlCore
 
 @Suite("Leaders that operators ask for", .timeLimit(.minutes(10)))
 struct ElectionTests {
@@ -37,8 +38,8 @@ struct ElectionTests {
             try await wait(for: preferred)
             try await eventually("the other server takes over") {
                 if try cluster.broker(other).partition("a", 0).isLeading { return true }
-                try await cluster.broker(preferred).carryOut(
-                    LeaderTransfer(group: partition.group, heir: other))
+                _ = try await cluster.broker(preferred).peers.call(
+                    preferred, TransferCall(group: partition.group, heir: other))
                 return false
             }
             try await wait(for: other)
@@ -65,9 +66,7 @@ struct ElectionTests {
             let broker = try #require(cluster.running.first { $0.serverNumber != leader })
             let group = try broker.partition("a", 0).group
             func known() async throws -> UInt64? {
-                try await broker.threads.onLogThread { thread in
-                    .success(thread.log(of: group)?.replica.raft.leader?.node)
-                }
+                try await broker.inspect(group) { $0.raft.leader?.node }
             }
             try await eventually("the follower knows its leader") {
                 try await known() == UInt64(leader)
@@ -104,15 +103,5 @@ struct ElectionTests {
             throw error
         }
         await cluster.close()
-    }
-
-    @Test("a request to a leader has these bytes")
-    func bytes() {
-        let transfer = LeaderTransfer(
-            group: GroupID(high: 1, low: 2, partition: 3), heir: 4)
-        #expect(transfer.encoded.count == 24)
-        #expect(transfer.encoded.enumerated().filter { $1 > 0 }.map(\.offset) == [7, 15, 19, 23])
-        #expect(LeaderTransfer(transfer.encoded) == transfer)
-        #expect(LeaderTransfer(Array(transfer.encoded.dropLast())) == nil)
     }
 }

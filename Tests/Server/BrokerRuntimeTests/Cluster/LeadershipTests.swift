@@ -4,12 +4,15 @@ import Faults
 import GroupCore
 import RaftCore
 import Records
+import Replication
 import SimulatedDisk
 import Synchronization
 import TestSupport
 import Testing
+import Threading
 
 @testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("The leader of a partition", .timeLimit(.minutes(10)))
 struct LeadershipTests {
@@ -24,7 +27,7 @@ struct LeadershipTests {
                 return partition
             }
             // Unless the machine is busy, it does not know yet that others may lead.
-            cluster.cutOff(partition.threads.cluster.own)
+            cluster.cutOff(try cluster.server(of: partition))
             let fault = await #expect(throws: Fault.self) { try await partition.find(.latest) }
             #expect(fault?.code == .notLeader)
         }
@@ -85,7 +88,7 @@ struct LeadershipTests {
     @Test("tells no offsets of its groups once it is cut off from the others")
     func offsets() async throws {
         try await withCluster(3) { cluster in
-            try await cluster.waitForReplicas(of: GroupCoordinator.topic, 3)
+            try await cluster.waitForReplicas(of: GroupsTopic.name, 3)
             let broker = try await cluster.coordinator(of: "readers")
             let request = OffsetFetch(groupID: "readers", topics: [])
             cluster.cutOff(broker.serverNumber)
@@ -99,17 +102,17 @@ struct LeadershipTests {
             _ = try await cluster.broker(1).createTopic("logs", partitionCount: 1, settings: [:])
             let broker = try cluster.broker(try await cluster.leader(of: "logs"))
             let partition = try broker.partition("logs", 0)
-            let (gate, outcomes) = (BlockingQueue<Void>(), BlockingQueue<Result<Void, Fault>>())
+            let outcomes = BlockingQueue<Result<Void, Fault>>()
             // The log thread is busy while the callers come.
-            broker.threads.queue.push(.run { _ in _ = gate.takeOne() })
+            let gate = await broker.holdLogThread()
             for _ in 0..<10 { partition.confirmLeadership { outcomes.push($0) } }
             #expect(partition.published.withLock { $0.unconfirmed.count } == 10)
-            gate.push(())
+            gate.close()
             for _ in 0..<10 {
                 #expect(throws: Never.self) { try outcomes.takeOne()?.get() }
             }
-            let readCount = try await broker.threads.betweenRounds { thread in
-                .success(thread.log(of: partition.group)?.confirmations.begin(for: []).rawValue)
+            let readCount = try await broker.inspect(partition.group) {
+                $0.partitionReplica?.confirmations.begin(for: []).rawValue
             }
             #expect(readCount == 2)
         }
@@ -122,12 +125,11 @@ struct LeadershipTests {
             _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
             let partition = try broker.partition("logs", 0)
             try await eventually("the partition is led") { partition.isLeading }
-            let gate = BlockingQueue<Void>()
-            broker.threads.queue.push(.run { _ in _ = gate.takeOne() })
+            let gate = await broker.holdLogThread()
             let outcomes = Mutex(0)
             partition.confirmLeadership { _ in outcomes.withLock { $0 += 1 } }
             #expect(outcomes.withLock { $0 } == 1)
-            gate.push(())
+            gate.close()
         }
     }
 

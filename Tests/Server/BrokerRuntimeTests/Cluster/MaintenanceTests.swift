@@ -30,13 +30,13 @@ struct MaintenanceTests {
     @Test("is not maintained if the cluster could not be changed without it")
     func controller() async throws {
         try await withController { broker in
-            for number in 0..<GroupCoordinator.partitionCount {
+            for number in 0..<GroupsTopic.partitionCount {
                 try await eventually("partition \(number) no longer needs server 1") {
                     // The cluster gives the partition more replicas meanwhile.
-                    let topic = try #require(broker.clusterState.topic(GroupCoordinator.topic))
+                    let topic = try #require(broker.clusterState.topic(GroupsTopic.name))
                     let count = topic.placements[number].wanted.servers.count
                     try await broker.movePartition(
-                        GroupCoordinator.topic, number, to: Array([2, 3, 1].prefix(count)))
+                        GroupsTopic.name, number, to: Array([2, 3, 1].prefix(count)))
                     return true
                 }
             }
@@ -68,7 +68,7 @@ struct MaintenanceTests {
                     id: TopicID(high: 1, low: 1), name: "logs",
                     partitions: [ReplicaSet(voters: [1])],
                     settings: [TopicOverride(name: "replicas", value: "3")]))
-            _ = try await broker.runChange { () throws(Fault) in try broker.change(creation) }
+            try await broker.change(creation)
             let refusal = await refusal(of: .draining, for: 2, by: broker)
             #expect(refusal == "logs is to have 3 replicas, and 2 servers would be left")
         }

@@ -11,6 +11,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("Replicas that follow their cluster", .timeLimit(.minutes(10)))
 struct MovingReplicasTests {
@@ -39,7 +40,7 @@ struct MovingReplicasTests {
     ) async throws {
         try await eventually("\(topic) is on \(servers)") {
             for server in servers {
-                let state = try cluster.broker(server).threads.cluster.current
+                let state = try cluster.broker(server).clusterState
                 guard let placements = state.topic(topic)?.placements,
                     placements.allSatisfy({ placement in
                         placement.isSettled && placement.wanted.voters.count == votes
@@ -87,10 +88,11 @@ struct MovingReplicasTests {
             for server in 1...3 as ClosedRange<UInt32> {
                 try await wait(for: server, toShow: 0..<30, of: "logs", in: cluster)
                 try await wait(for: server, toShow: 0..<20, of: "logs", 1, in: cluster)
-                let policies = try await cluster.broker(server).threads.betweenRounds { thread in
-                    .success(
-                        thread.logs.filter { $0.partition.topic == "logs" }
-                            .map { $0.replica.syncing == .always && $0.replica.isSynced })
+                let policies = try await cluster.broker(server).replicas.inspect { host in
+                    host.node.sortedReplicas.filter {
+                        $0.partitionReplica?.partition.topic == "logs"
+                    }
+                    .map { $0.syncing == .always && $0.isSynced }
                 }
                 #expect(policies == [true, true, true], "others count on what a server has")
             }
@@ -115,7 +117,7 @@ struct MovingReplicasTests {
             for partition in 0..<count {
                 leaders.append(try await cluster.leader(of: topic, partition))
             }
-            let wanted = try cluster.broker(leaders[0]).threads.cluster.current.topic(topic)?
+            let wanted = try cluster.broker(leaders[0]).clusterState.topic(topic)?
                 .placements.compactMap(\.wanted.voters.first)
             return wanted == leaders
         }
@@ -141,10 +143,8 @@ struct MovingReplicasTests {
     private func waitForIdleness(of topic: String, in cluster: BrokerCluster) async throws {
         for broker in cluster.running {
             try await eventually("\(broker.nodeID) leaves \(topic) alone") {
-                try await broker.threads.betweenRounds { thread in
-                    .success(
-                        thread.logs.filter { $0.partition.topic == topic }
-                            .allSatisfy { !$0.attention.isWanted })
+                try await broker.replicas.inspect { host in
+                    host.tend().allSatisfy { $0.partitionReplica?.partition.topic != topic }
                 }
             }
         }
@@ -242,8 +242,8 @@ struct MovingReplicasTests {
                 return true
             }
             try await eventually("server 1 leads nothing") {
-                try await cluster.broker(1).threads.betweenRounds { thread in
-                    .success(thread.logs.allSatisfy { $0.replica.raft.role != .leader })
+                try await cluster.broker(1).replicas.inspect { host in
+                    host.node.sortedReplicas.allSatisfy { $0.raft.role != .leader }
                 }
             }
             let second = await #expect(throws: Fault.self) {
@@ -261,7 +261,7 @@ struct MovingReplicasTests {
         } _: { cluster in
             _ = try await cluster.broker(1).createTopic("logs", partitionCount: 1, settings: [:])
             try await cluster.append(0..<10, to: "logs")
-            let state = try cluster.broker(1).threads.cluster.current
+            let state = try cluster.broker(1).clusterState
             let replicas = try #require(state.topic("logs")?.placements[0].wanted.voters)
             let lost = replicas[0]
             try await cluster.waitForVotes()

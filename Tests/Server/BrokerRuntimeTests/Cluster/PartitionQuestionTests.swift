@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import ClusterCore
 import Faults
 import Records
@@ -13,8 +14,15 @@ import Testing
 @Suite("Questions about partitions of other servers", .timeLimit(.minutes(10)))
 struct PartitionQuestionTests {
     private static let group = GroupID(high: .max, low: 2, partition: 3)
+    private static let description = PartitionDescription(
+        number: 3, logStartOffset: Offset(1), highWatermark: Offset(9), sizeBytes: 100,
+        segmentCount: 2, state: "read-only", damaged: [2..<4, 6..<7])
 
     // MARK: Bytes
+
+    private func fields(_ values: [Int64]) -> [UInt8] {
+        values.reduce(into: []) { $0.appendBigEndian($1) }
+    }
 
     @Test("are read back, and malformed ones are refused")
     func questions() {
@@ -23,46 +31,42 @@ struct PartitionQuestionTests {
             .last(.max),
         ]
         for query in queries {
-            let bytes = PositionQuestion(Self.group, query).encoded
-            #expect(PositionQuestion(bytes) == PositionQuestion(Self.group, query))
-            #expect(PositionQuestion(Array(bytes.dropLast())) == nil)
-            #expect(PositionQuestion(Array(bytes.dropLast(8))) == nil)
+            let call = FindCall(group: Self.group, query: query)
+            #expect(FindCall(decoding: call.encoded) == call)
+            #expect(FindCall(decoding: Array(call.encoded.dropLast())) == nil)
+            #expect(FindCall(decoding: Array(call.encoded.dropLast(8))) == nil)
         }
-        #expect(PositionQuestion([UInt8](fields: Self.group.fields + [5, 0])) == nil)
-        #expect(PositionQuestion([UInt8](fields: Self.group.fields + [2, -1])) == nil)
-        #expect(PositionQuestion([UInt8](fields: [0, 0, -1, 0, 0])) == nil)
-        let backlog = BacklogQuestion(
-            Self.group, from: Offset(4), now: Timestamp(milliseconds: 9))
-        #expect(BacklogQuestion(backlog.encoded) == backlog)
-        #expect(BacklogQuestion([UInt8](fields: Self.group.fields + [-1, 0])) == nil)
+        #expect(FindCall(decoding: fields([-1, 2, 3, 5, 0])) == nil)
+        #expect(FindCall(decoding: fields([-1, 2, 3, 2, -1])) == nil)
+        #expect(FindCall(decoding: fields([0, 0, -1, 0, 0])) == nil)
+        let backlog = BacklogCall(
+            group: Self.group, committed: Offset(4), now: Timestamp(milliseconds: 9))
+        #expect(BacklogCall(decoding: backlog.encoded) == backlog)
+        #expect(BacklogCall(decoding: fields([-1, 2, 3, -1, 0])) == nil)
     }
 
     @Test("get answers that are read back, and malformed ones are refused")
     func answers() {
         for time in [nil, Timestamp(milliseconds: 5)] {
-            let found = FoundOffset(
-                offset: Offset(3), timestamp: time, logStartOffset: Offset(1),
-                highWatermark: Offset(9))
-            #expect(FoundOffset(found.encoded) == found)
+            let response = FindCall.Response(
+                found: FoundOffset(
+                    offset: Offset(3), timestamp: time, logStartOffset: Offset(1),
+                    highWatermark: Offset(9)))
+            #expect(FindCall.Response(decoding: response.encoded) == response)
         }
-        #expect(FoundOffset([UInt8](fields: [1, 2])) == nil)
-        #expect(FoundOffset([UInt8](fields: [-1, 0, 0])) == nil)
+        #expect(FindCall.Response(decoding: fields([1, 2])) == nil)
+        #expect(FindCall.Response(decoding: fields([-1, 0, 0])) == nil)
         for age in [nil, 5] as [Int64?] {
-            let backlog = Backlog(
-                logStartOffset: Offset(1), highWatermark: Offset(9), records: 8,
-                milliseconds: age)
-            #expect(Backlog(backlog.encoded) == backlog)
+            let response = BacklogCall.Response(
+                backlog: Backlog(
+                    logStartOffset: Offset(1), highWatermark: Offset(9), records: 8,
+                    milliseconds: age))
+            #expect(BacklogCall.Response(decoding: response.encoded) == response)
         }
-        let partition = PartitionDescription(
-            number: 3, logStartOffset: Offset(1), highWatermark: Offset(9), sizeBytes: 100,
-            segmentCount: 2, state: "read-only", damaged: [2..<4, 6..<7])
-        let all = [partition, nil, partition]
-        #expect([PartitionDescription?](all.encoded, count: 3) == all)
-        #expect([PartitionDescription?](all.encoded, count: 2) == nil)
-        #expect([PartitionDescription?](all.encoded, count: 4) == nil)
-        #expect([PartitionDescription?](Array(all.encoded.dropLast(8)), count: 3) == nil)
-        let endless = [UInt8](fields: [1, 0, 0, 0, 0, 0, 0, .max])
-        #expect([PartitionDescription?](endless, count: 1) == nil)
+        let all = DescribeCall.Response(partitions: [Self.description, nil, Self.description])
+        #expect(DescribeCall.Response(decoding: all.encoded) == all)
+        #expect(DescribeCall.Response(decoding: Array(all.encoded.dropLast(8))) == nil)
+        #expect(DescribeCall.Response(decoding: fields([1, 0, 0, 0, 0, 0, 0, .max])) == nil)
     }
 
     // MARK: Servers
@@ -128,6 +132,21 @@ struct PartitionQuestionTests {
         }
     }
 
+    @Test("count as unanswered if the answer has another number of partitions")
+    func wrongCount() async throws {
+        try await withCluster { cluster, _ in
+            let broker = try cluster.broker(1)
+            let remote = try (0..<4).map { try broker.partition("logs", $0) }.filter { !$0.isHere }
+            let asked = [try #require(remote.first)]
+            for count in 0...2 {
+                let found = Array(repeating: Optional(Self.description), count: count)
+                cluster.answerCalls(
+                    of: .describe, with: DescribeCall.Response(partitions: found).encoded)
+                #expect(await broker.describe(asked).map(\.isKnown) == [count == 1])
+            }
+        }
+    }
+
     @Test("let a group's coordinator reset offsets of partitions that it lacks")
     func groups() async throws {
         try await withCluster { cluster, topic in
@@ -164,7 +183,7 @@ struct PartitionQuestionTests {
             try await cluster.start(4)
             let broker = try cluster.broker(1)
             try await eventually("server 4 has told of its room") {
-                broker.threads.cluster.capacities[4] != nil
+                broker.view.read { $0.capacities[4] != nil }
             }
             var refusal: Fault?
             try await eventually("the controller answers") {
@@ -178,8 +197,8 @@ struct PartitionQuestionTests {
                 }
             }
             #expect(refusal?.code == .invalidPartitionCount)
-            #expect(refusal?.message.hasPrefix("server 4 has ") == true)
-            #expect(refusal?.message.hasSuffix("are enough for 20 in all") == true)
+            #expect(refusal?.message.contains("to server 4, which has room for ") == true)
+            #expect(refusal?.message.hasSuffix("allows 20 in all") == true)
             _ = try await create("narrow", 20, on: broker)
         } catch {
             await cluster.close()

@@ -10,6 +10,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import ControlCore
 
 @Suite("Clusters that have lost their majority for good", .timeLimit(.minutes(10)))
 struct RecoveryTests {
@@ -49,7 +50,7 @@ struct RecoveryTests {
             await #expect(throws: Fault.self, "a server is not named") {
                 try await broker.recover(without: [lost.sorted()[0]])
             }
-            #expect(broker.threads.lost.all.isEmpty, "nothing was changed")
+            #expect(broker.lostServers.isEmpty, "nothing was changed")
             let part = try await broker.losses(without: [lost.sorted()[0]])
             #expect(part == losses, "the other one is down as well")
 
@@ -68,7 +69,7 @@ struct RecoveryTests {
             // A restart changes nothing, and the lost servers stay unheard.
             try await cluster.crash(survivor)
             try await cluster.start(survivor)
-            #expect(try cluster.broker(survivor).threads.lost.all == lost)
+            #expect(try cluster.broker(survivor).lostServers == lost)
             try await append(30..<31, to: "t", in: cluster)
         }
     }
@@ -79,7 +80,7 @@ struct RecoveryTests {
             let broker = try cluster.broker(1)
             try await cluster.addDummy(2, named: "s2")
             broker.disconnected(from: 2)
-            let identity = broker.threads.identity
+            let identity = broker.replicas.identity
             let lost = ReplicaID(2, of: StoreID(rawValue: 2), assignment: 1)
             /// The group's term, after a message in which the lost server leads in another one.
             func term(after term: UInt64) async throws -> UInt64? {
@@ -90,12 +91,10 @@ struct RecoveryTests {
                     NodeMessage(
                         from: 2, incarnation: .max, to: 1, cluster: identity.cluster,
                         messages: [PeerMessage(group: .metadata, message: message)]))
-                return try await broker.threads.onLogThread { thread in
-                    .success(thread.log(of: .metadata)?.replica.raft.term.rawValue)
-                }
+                return try await broker.inspect(.metadata) { $0.raft.term.rawValue }
             }
             #expect(try await term(after: 1000) == 1000)
-            _ = try await broker.answer(RemainsRequest(lost: [2], isFinal: true))
+            _ = try await broker.peers.call(1, RemainsCall(lost: [2], isFinal: true))
             // The group may have had an election meanwhile.
             #expect(try #require(try await term(after: 2000)) < 2000)
         }
@@ -151,12 +150,12 @@ struct RecoveryTests {
             try await cluster.crash(3)
             let broker = try cluster.broker(1)
             cluster.afterCall { server, kind in
-                guard kind == ClusterCall.remains.rawValue else { return }
+                guard kind == PeerCallKind.remains.rawValue else { return }
                 broker.disconnected(from: server)
             }
             // Server 2 may have records that server 1 lacks.
             await #expect(throws: Fault.self) { try await broker.recover(without: [3]) }
-            #expect(broker.threads.lost.all.isEmpty)
+            #expect(broker.lostServers.isEmpty)
         }
     }
 
@@ -166,37 +165,7 @@ struct RecoveryTests {
             let broker = try cluster.broker(1)
             await #expect(throws: Fault.self) { try await broker.losses(without: [2]) }
             await #expect(throws: Fault.self) { try await broker.recover(without: [2, 3]) }
-            #expect(broker.threads.lost.all.isEmpty)
+            #expect(broker.lostServers.isEmpty)
         }
-    }
-
-    @Test("send the ends of their replicas as bytes")
-    func bytes() throws {
-        let id = ReplicaID(node: 3, life: .max)
-        let group = GroupID(high: 1, low: .max, partition: 7)
-        let replicas = [
-            RemainingReplica(
-                group: group,
-                survivor: Survivor(
-                    id: id, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(4),
-                    configuration: Configuration(
-                        voters: [id, ReplicaID(node: 1)], outgoing: [id],
-                        learners: [ReplicaID(node: 9)]),
-                    votes: true, canLead: false),
-                end: Offset(17))
-        ]
-        #expect([RemainingReplica](encoded: replicas.encoded) == replicas)
-        let orders = [
-            GroupRestoration(
-                group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
-                learners: [id, id])
-        ]
-        #expect([GroupRestoration](encoded: orders.encoded) == orders)
-        for count in 1..<replicas.encoded.count {
-            #expect([RemainingReplica](encoded: Array(replicas.encoded.prefix(count))) == nil)
-        }
-        let request = RemainsRequest(lost: [2, 3], isFinal: true)
-        #expect(RemainsRequest(request.encoded) == request)
-        #expect(RemainsRequest([2]) == nil && RemainsRequest([]) == nil)
     }
 }

@@ -25,9 +25,8 @@ struct StatusTests {
         let cluster = try await BrokerCluster(3, clockLeads: [2: Self.hour])
         for number: UInt32 in 1...3 {
             try await eventually("server \(number) has compared its clock") {
-                try await cluster.broker(number).threads.betweenRounds { thread in
-                    let error = thread.node.clocks.error(at: thread.node.now)
-                    return .success((error != nil) == (number == 2))
+                try await cluster.broker(number).replicas.inspect { host in
+                    (host.node.clocks.error(at: host.node.now) != nil) == (number == 2)
                 }
             }
             try await eventually("server \(number) names the wrong clock") {
@@ -37,15 +36,6 @@ struct StatusTests {
             }
         }
         await cluster.close()
-    }
-
-    @Test("names no new server that another member has admitted meanwhile")
-    func admittedElsewhere() {
-        let (refused, store) = (RefusedServers(), StoreID(rawValue: 7))
-        refused.note(
-            store, "four", refusedBecauseOf: Fault(.invalidArgument, "the name is taken"), at: 0)
-        #expect(refused.present(at: 1, besides: [StoreID(rawValue: 8)]).map(\.name) == ["four"])
-        #expect(refused.present(at: 1, besides: [store]).isEmpty)
     }
 
     @Test("names a full disk, and the replicas that cannot catch up because of it")

@@ -85,11 +85,11 @@ struct GroupClusterTests {
             await GroupFixture.commit($0, groups[0], topic, [0: 7]) == [nil]
         }
         let broker = try await cluster.coordinator(of: groups[0])
-        let clock = broker.threads.clock
+        let clock = broker.replicas.disk.clock
         try await eventually("the coordinator knows the clocks of the others") {
             var time = clock.time
             time.wall = time.wall.advanced(by: 3 * month)
-            return broker.threads.cluster.clocks.error(at: time).map { $0 > month } ?? false
+            return broker.view.read { $0.clocks }.error(at: time).map { $0 > month } ?? false
         }
         cluster.setClockLead(of: broker.serverNumber, 3 * month)
         let jump = clock.monotonic()

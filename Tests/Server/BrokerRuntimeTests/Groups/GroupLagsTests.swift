@@ -89,10 +89,11 @@ struct GroupLagsTests {
                 group: group, partition: GroupID(high: 1, low: .max, partition: UInt32(number)),
                 offset: Offset(Int64(number) * 1000))
         }
-        #expect([GroupPosition](encoded: positions.encoded) == positions)
-        #expect(positions.encoded.count == 3 * 30 + 7 + 7)
-        for count in 1..<positions.encoded.count where count != 30 && count != 67 {
-            #expect([GroupPosition](encoded: Array(positions.encoded.prefix(count))) == nil)
+        let bytes = PositionsCall.Response(positions: positions).encoded
+        #expect(PositionsCall.Response(decoding: bytes)?.positions == positions)
+        #expect(bytes.count == 3 * 30 + 7 + 7)
+        for count in 1..<bytes.count where count != 30 && count != 67 {
+            #expect(PositionsCall.Response(decoding: Array(bytes.prefix(count))) == nil)
         }
     }
 }

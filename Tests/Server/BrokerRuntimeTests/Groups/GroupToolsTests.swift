@@ -6,6 +6,7 @@ import Records
 import Testing
 
 @testable import BrokerRuntime
+@testable import Coordinators
 
 @Suite("What tools see of groups, and change", .timeLimit(.minutes(10)))
 struct GroupToolsTests {

@@ -10,6 +10,7 @@ import TestSupport
 import Testing
 
 @testable import BrokerRuntime
+@testable import PartitionRuntime
 
 @Suite("Topic settings in a cluster", .timeLimit(.minutes(10)))
 struct TopicSettingsClusterTests {
@@ -38,11 +39,10 @@ struct TopicSettingsClusterTests {
         var expected = TopicSettings()
         for (name, value) in values { try expected.set(name, to: value) }
         let partition = try broker.partition("orders", 0)
-        let (log, syncing) = try await broker.threads.onLogThread { thread in
-            let replica = thread.log(of: partition.group)
-            return .success((replica?.log.settings, replica?.syncingAlone))
+        let found = try await broker.inspect(partition.group) { replica in
+            (replica.log.settings, replica.partitionReplica?.spec.syncingAlone)
         }
-        guard let log else { return false }
+        guard let (log, syncing) = found else { return false }
         let wanted = expected.logSettings
         return (log.segmentSizeMax, log.segmentAgeMax, log.stampsAppendTime)
             == (wanted.segmentSizeMax, wanted.segmentAgeMax, wanted.stampsAppendTime)
@@ -91,16 +91,14 @@ struct TopicSettingsClusterTests {
             try await cluster.waitForVotes()
             let id = TopicID(high: 7, low: 7)
             let first = try cluster.broker(1)
-            try await first.runChange { () throws(Fault) in
-                _ = try first.change(
-                    .topic(
-                        .create(
-                            id: id, name: "orders", partitions: [ReplicaSet(voters: [3])],
-                            settings: [
-                                TopicOverride(name: "replicas", value: "1"),
-                                TopicOverride(name: "retention.ms", value: "1"),
-                            ])))
-            }
+            try await first.change(
+                .topic(
+                    .create(
+                        id: id, name: "orders", partitions: [ReplicaSet(voters: [3])],
+                        settings: [
+                            TopicOverride(name: "replicas", value: "1"),
+                            TopicOverride(name: "retention.ms", value: "1"),
+                        ])))
             // Retention works while the controller is within reach.
             try await cluster.append(0..<1, to: "orders")
             let third = try cluster.broker(3)
@@ -123,11 +121,14 @@ struct TopicSettingsClusterTests {
 
     /// Returns after the next retention check of a server.
     private func waitForRetentionCheck(on broker: Broker) async throws {
-        let due = broker.threads.clock.monotonic() + 2 * broker.settings.housekeepingMilliseconds
+        let due =
+            broker.replicas.disk.clock.monotonic() + 2 * broker.settings.housekeepingMilliseconds
         try await eventually("retention was checked") {
-            try await broker.threads.onLogThread { .success($0.node.now.milliseconds) } > due
+            try await broker.replicas.inspect { $0.node.now.milliseconds } > due
         }
-        try await broker.threads.flush()
+        // Expired records pass the control plane.
+        try await broker.inspectControl { _ in }
+        try await broker.replicas.request(.flush)
     }
 
     @Test("an unsupported stored setting suspends retention until it is reset")
@@ -137,9 +138,7 @@ struct TopicSettingsClusterTests {
             let first = try cluster.broker(1)
             let future = [TopicOverride(name: "a.future.setting", value: "1")]
             let id = try first.topic("orders").topicID
-            try await first.runChange { () throws(Fault) in
-                _ = try first.change(.topic(.configure(id: id, set: future, reset: [])))
-            }
+            try await first.change(.topic(.configure(id: id, set: future, reset: [])))
             try await cluster.append(0..<3, to: "orders")
             for broker in cluster.running {
                 try await eventually("server \(broker.serverNumber) keeps the known setting") {
@@ -166,9 +165,7 @@ struct TopicSettingsClusterTests {
             try await createOrders(in: cluster)
             let first = try cluster.broker(1)
             // The state in which earlier releases leave a cluster.
-            try await first.runChange { () throws(Fault) in
-                _ = try first.change(.topic(.setDefaults([])))
-            }
+            try await first.change(.topic(.setDefaults([])))
             try await eventually("the defaults are recorded") {
                 TopicDefaultsAdmin(first).areRecorded
             }
