@@ -7,17 +7,25 @@ from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
 
 from clients import Client, groups, groups_grpc
 from cluster import SECONDS, cluster  # noqa: F401
+from server import eventually
 
 COUNT = 120
 
 
 def commit(admin, offsets):
     """Commits offsets, which are lists of partitions by group."""
-    futures = [admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, partitions)])
-               for group, partitions in offsets.items()]
-    for future in futures:
-        for result in future.values():
-            assert not any(each.error for each in result.result(SECONDS).topic_partitions)
+    left = dict(offsets)
+
+    def attempt():
+        futures = {group: admin.alter_consumer_group_offsets(
+            [ConsumerGroupTopicPartitions(group, partitions)])[group]
+            for group, partitions in left.items()}
+        for group, future in futures.items():
+            if not any(each.error for each in future.result(SECONDS).topic_partitions):
+                del left[group]
+        return not left
+    # A coordinator may change on a busy machine.
+    eventually(attempt, 2 * SECONDS, "all commits")
 
 
 def lags(server, *arguments):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands work when they reach one server, but none of the addresses that servers advertise."""
+"""The commands work when they reach one server, but none of the advertised addresses."""
 
 import contextlib
 import os
@@ -35,7 +35,8 @@ class Gate:
     def accept(self):
         with contextlib.suppress(OSError):
             while True:
-                threading.Thread(target=self.serve, args=self.listener.accept(), daemon=True).start()
+                accepted = self.listener.accept()
+                threading.Thread(target=self.serve, args=accepted, daemon=True).start()
 
     def serve(self, connection, peer):
         with contextlib.suppress(OSError), connection:
@@ -74,12 +75,12 @@ def cluster(binary, tmp_path_factory):
             gate.close()
 
 
-def start(server, *arguments, **streams):
+def start(server, *arguments, stdout=subprocess.PIPE):
     environment = {**server.client_environment(),
                    "CORDWOOD_SERVER": server.settings["listen.grpc.address"]}
     return subprocess.Popen(
         ["setpriv", "--pdeathsig", "KILL", server.binary, *arguments], env=environment, text=True,
-        **{"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **streams})
+        stdin=subprocess.PIPE, stdout=stdout, stderr=subprocess.PIPE)
 
 
 def run(server, *arguments, text=""):

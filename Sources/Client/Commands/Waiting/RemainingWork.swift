@@ -20,7 +20,7 @@ struct RemainingWork: Equatable {
     var obstacle: Obstacle
     /// Whether nothing that is left can proceed until an operator removes the obstacle.
     var isBlocked = false
-    /// The servers' reports on replicas that catch up. Without bytes, a change in them is progress.
+    /// The servers' reports on replicas that catch up; without bytes, a change is progress.
     var reports: [String] = []
 }
 

@@ -4,12 +4,14 @@
 ///
 /// Behind a port forward or a load balancer it does not, and another server has to forward its calls.
 struct Reachability: Sendable {
-    /// The time for which a lost server is called without a probe. If it is down, another one leads by
-    /// then.
+    /// The time for which a lost server is called without a probe.
+    ///
+    /// If it is down, another one leads by then.
     private static let grace = Duration.seconds(2)
     /// A failed probe is repeated after this multiple of its duration, which bounds the share of time
     /// that callers wait for silent addresses.
     private static let probeSpacing = 30
+    private static let probePauseMax = Duration.seconds(30)
 
     private enum State {
         case unknown
@@ -54,6 +56,12 @@ struct Reachability: Sendable {
     mutating func noteFailedProbe(
         from start: ContinuousClock.Instant, to end: ContinuousClock.Instant
     ) {
-        state = .unreachable(nextProbe: end + (end - start) * Self.probeSpacing)
+        let pause = min((end - start) * Self.probeSpacing, Self.probePauseMax)
+        state = .unreachable(nextProbe: end + pause)
+    }
+
+    /// Makes the next probe due.
+    mutating func forgetFailedProbe() {
+        if isUnreachable { state = .unknown }
     }
 }

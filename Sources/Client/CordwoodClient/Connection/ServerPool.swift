@@ -249,13 +249,22 @@ final class ServerPool: Sendable {
         }
     }
 
-    /// Notes a refusal. A server never names itself as the leader, so if it names the address that it
-    /// was called at, that address leads elsewhere from here.
+    /// Notes a refusal.
+    ///
+    /// A server never names itself as the leader. If it names the address that it was called at, that
+    /// address leads to the wrong server from here. If a forwarder names a leader, that one is probed
+    /// again.
     func noteRefusal(_ error: CordwoodError, of server: ServerConnection) {
-        guard !server.isForwarder, let address = error.leaderAddress, !address.isEmpty,
-            connection(to: address) === server
+        guard let address = error.leaderAddress, !address.isEmpty,
+            let leader = connection(to: address)
         else { return }
-        state.withLock { $0[server].isMisdirected = true }
+        state.withLock { state in
+            if server.isForwarder {
+                state[leader].forgetFailedProbe()
+            } else if leader === server {
+                state[leader].isMisdirected = true
+            }
+        }
     }
 
     /// The server for a call after a loss; `nil` if none is left.
