@@ -421,6 +421,12 @@ let package = Package(
         tests("Cluster/AccessCoreTests", ["TestSupport", "AccessCore", "Faults", "Bytes"]),
         tests("Cluster/ClusterCoreTests", ["ClusterCore", "AccessCore", "Faults", "Bytes"]),
         tests(
+            "Cluster/ControlCoreTests",
+            [
+                "TestSupport", "ControlCore", "HostCore", "ClusterCore", "Replication", "RaftCore",
+                "Records", "Faults",
+            ]),
+        tests(
             "Cluster/HostCoreTests",
             [
                 "HostCore", "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk",
@@ -508,6 +514,9 @@ let package = Package(
                 "TestSupport", "Simulation", "SimulationCore", "GroupCore", "Replication",
                 "RaftCore", "CommitLog", "SimulatedDisk", "Disk", "Records", "Positions", "Bytes",
             ]),
+        tests(
+            "Simulation/ServerSimulationTests",
+            ["ServerSimulation", "SimulationCore", "ClusterCore"]),
         tests(
             "Simulation/GossipSimulationTests",
             [

@@ -23,6 +23,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case topicRecreated, partitionsAdded, replicaMoved, balanced, folderRemoved
     case maintenance, serverRemoved, placeTakenOver, recovered, recordsLost, metadataLost
     case lostServerReturned, leaderRelayed, linkCutSurvived, allQuiet, offsetsLoaded
+    case strangerDismissed, removalTold, copiesRefused
 }
 
 /// The result of a run.

@@ -125,8 +125,9 @@ struct DiskState: Sendable {
     /// The components of a path, with `.` and `..` resolved.
     private func parts(_ path: String) -> [String] {
         var parts: [String] = []
-        for part in path.split(separator: "/") where part != "." {
-            if part == ".." { _ = parts.popLast() } else { parts.append(String(part)) }
+        for bytes in path.utf8.split(separator: UInt8(ascii: "/")) {
+            let part = String(Substring(bytes))
+            if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
         }
         return parts
     }

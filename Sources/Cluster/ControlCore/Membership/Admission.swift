@@ -46,7 +46,14 @@ struct Admission {
             }
             proposals.submit({ _ in [.server(.start(number, call.start))] }, then: recorded)
         }
-        let decide: Proposals.Decision = { state in
+        let decide: Proposals.Decision = { state throws(Fault) in
+            // Otherwise a server whose start is refused would stay a member.
+            guard call.start.featureLevel >= state.featureLevel else {
+                throw Fault(
+                    .unsupportedFormat,
+                    "\(TopicName.quoted(call.name)) knows feature level \(call.start.featureLevel), "
+                        + "and the cluster uses \(state.featureLevel)")
+            }
             let isKnown = state.servers.contains { $0.store == call.store }
             let holder = isKnown ? nil : state.namesake(of: call.store, named: call.name)
             let silent = holder.flatMap { context.view.isConnected($0) ? nil : $0 }

@@ -138,7 +138,7 @@ package final class ControlNode {
         case .expired(let records): retention.submit(records)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
-        case .leader, .closed, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity:
+        case .leader, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity:
             break
         }
     }

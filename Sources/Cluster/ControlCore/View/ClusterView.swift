@@ -127,9 +127,6 @@ package struct ClusterView: Sendable {
             set(Leader(server: server, term: term), nil, of: group, at: now)
         case .inSync(let group, let term, let servers):
             set(Leader(server: own, term: term), servers, of: group, at: now)
-        case .closed(let group):
-            // A replica that was removed from its group has stopped hearing the leader, who goes on.
-            if let leader = doubted.removeValue(forKey: group) { leaders[group] = leader }
         case .controllers(let voters): controllers = voters
         case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
@@ -254,7 +251,17 @@ package struct ClusterView: Sendable {
     /// The latest leader of a group that this server has heard of, directly or by another server.
     package func leader(of group: GroupID) -> Leader? {
         relayedLeader(of: group).map { Leader(server: $0.server, term: $0.note.term) }
-            ?? leaders[group]
+            ?? doubtedLeader(of: group) ?? leaders[group]
+    }
+
+    /// The connected leader that a replica without a vote has stopped hearing.
+    ///
+    /// No election ends such a doubt: the replica was removed from its group, or the group is quiet.
+    private func doubtedLeader(of group: GroupID) -> Leader? {
+        guard !doubted.isEmpty, let leader = doubted[group], leader.server.map(isConnected) == true
+        else { return nil }
+        let voters = group == .metadata ? controllers : state.placement(of: group)?.wanted.voters
+        return voters?.contains(own) == true ? nil : leader
     }
 
     private func relayedLeader(of group: GroupID) -> (server: UInt32, note: LeaderNote)? {

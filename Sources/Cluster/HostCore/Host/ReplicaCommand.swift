@@ -14,6 +14,8 @@ package enum ReplicaCommand: Sendable {
     ///   made together, with one sync.
     case open([ReplicaSpec], areNew: Bool)
     /// Close replicas for good and forget their votes; their files are not touched afterwards.
+    ///
+    /// Like a removal, it waits for ``ReplicaHost/mayDiscard()``.
     case release([GroupID], because: Fault)
     /// Remove folders in the background.
     case remove([ReplicaFolder])

@@ -57,7 +57,6 @@ package final class ReplicaHost {
         steward.remove(group)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
-        reports.append(.closed(group))
     }
 
     /// Applies a topic's settings to a replica, if it is open.

@@ -12,8 +12,6 @@ package enum ReplicaReport: Sendable {
     case leader(GroupID, server: UInt32?, term: Term)
     /// A replica here was elected; follows its ``leader(_:server:term:)``.
     case elected(GroupID, term: Term, voters: [UInt32])
-    /// The replica here was closed, so that its word on the leader counts no more.
-    case closed(GroupID)
     /// The voters that are close to a leader here, ascending; once a term, and after each change.
     case inSync(GroupID, term: Term, [UInt32])
     /// The voters of the metadata log, as the replica here knows them.

@@ -82,7 +82,7 @@ struct Convergence {
     }
 
     private func checkServers() throws(Difference) {
-        for machine in world.machines where machine.isWanted {
+        for machine in world.machines where machine.isWanted && !machine.isLost {
             try expect(
                 machine.process?.isReady == true, "the server on \(machine.name) is not ready")
         }

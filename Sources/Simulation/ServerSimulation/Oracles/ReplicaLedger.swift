@@ -63,6 +63,7 @@ final class ReplicaLedger {
     }
 
     func noteRelease(of folder: ReplicaFolder, at process: ServerProcess) {
+        guard !process.machine.isLost else { return }
         discarded.insert(Place(store: process.identity.store, folder: folder))
     }
 

@@ -4,9 +4,9 @@
 enum ActKind: CaseIterable, Sendable {
     // Faults of machines.
     case kill, powerCut, crashInFileCall, powerCutAfterRemoval, blackout, stall
-    case slowDisk, fullDisk, clockJump
+    case slowDisk, fullDisk, failingDisk, clockJump
     // Faults of the network.
-    case partition, cutLink, resetLink, loseMessages, delayMessages
+    case newAddress, partition, cutLink, resetLink, loseMessages, delayMessages
     // Changes of topics.
     case create, configure, configureAtOnce, setDefaults, recreate, addPartitions
     // Changes of servers.
@@ -20,7 +20,7 @@ enum ActKind: CaseIterable, Sendable {
         case .kill, .powerCut, .crashInFileCall, .powerCutAfterRemoval, .partition, .cutLink: 8000
         case .setDefaults, .addPartitions, .balance, .slowDisk, .loseMessages, .delayMessages: 8000
         case .fullDisk, .clockJump, .drain, .maintenance, .join, .wipe: 12_000
-        case .blackout, .loseServers, .rollingRestart: 20_000
+        case .blackout, .failingDisk, .newAddress, .loseServers, .rollingRestart: 20_000
         }
     }
 }

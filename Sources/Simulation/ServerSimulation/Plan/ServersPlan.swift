@@ -38,6 +38,10 @@ struct ServersPlan {
     let duration: Int64
     /// Whether one link is cut after the cluster has come to rest.
     let probesCutLink: Bool
+    /// Whether copies of servers are started then.
+    let probesCopies: Bool
+    /// Whether servers find each other by gossip too.
+    let hasGossip: Bool
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, serverCount wanted: Int?) {
@@ -69,6 +73,8 @@ struct ServersPlan {
         idle = start..<(start + pause)
         duration = busy + pause
         probesCutLink = random.happens(percent: 15)
+        probesCopies = random.happens(percent: 8)
+        hasGossip = random.happens(percent: 80)
         acts = Self.drawActs(&random, during: busy, around: idle)
     }
 

@@ -66,14 +66,17 @@ final class ControlThread {
     }
 
     /// Answers a call of a server.
-    func answer(_ kind: UInt16, _ payload: [UInt8], then reply: @escaping Completion<[UInt8]>) {
+    func answer(
+        _ kind: UInt16, _ payload: [UInt8], from caller: PeerCaller = PeerCaller(),
+        then reply: @escaping Completion<[UInt8]>
+    ) {
         guard kind != ReportCall.kind.rawValue else {
             var report = ServerReport(time: process.time.wall.rawValue)
             report.topicDefaults = process.machine.topicDefaults.entries
             return reply(.success(ReportCall.Response(report).encoded))
         }
         let counted = count("a call", reply)
-        submit { $0.answer(kind: kind, payload: payload, from: PeerCaller(), reply: counted) }
+        submit { $0.answer(kind: kind, payload: payload, from: caller, reply: counted) }
     }
 
     private func count<Value>(_ name: String, _ reply: @escaping Completion<Value>) -> Completion<
@@ -129,7 +132,8 @@ final class ControlThread {
     private func perform(_ output: ControlOutput) {
         switch output {
         case .view(.relayed(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
-        case .view, .membership: break
+        case .view: break
+        case .membership(let membership): process.membership = membership
         case .topicsDeleted(let topics):
             catalog.subtract(topics.map(\.id))
             for topic in topics { process.coordinators.noteDeletion(of: topic.id) }
@@ -147,7 +151,8 @@ final class ControlThread {
             }
         case .tell(let servers, let note): process.peers.tell(servers, note)
         case .peers(let servers, let lost, let lastServer):
-            process.policy = LinkPolicy(named: servers, lost: lost, lastServer: lastServer)
+            process.policy.setLost(lost)
+            process.policy.setMembers(servers, lastServer: lastServer)
             process.world.network.review()
         case .log(let notice): process.trace("\(notice.message) \(notice.fields)")
         case .reply(let reply): reply()

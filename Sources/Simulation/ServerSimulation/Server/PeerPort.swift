@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
 internal import Faults
@@ -14,6 +15,9 @@ final class PeerPort {
         var completion: Completion<[UInt8]>
     }
 
+    /// The number of connections to members that have closed.
+    private(set) var closedCount = 0
+
     private unowned let process: ServerProcess
     private var connections: [UInt32: PeerNetwork.Connection] = [:]
     private var calls: [Call] = []
@@ -26,6 +30,7 @@ final class PeerPort {
         if let old = connections[server] { close(old) }
         process.trace("connected to \(server)")
         connections[server] = connection
+        process.policy.opened(to: connection.introduction(to: process))
         process.control.receive(.observed(.connected(server)))
     }
 
@@ -34,6 +39,9 @@ final class PeerPort {
         guard connections[server] === connection else { return }
         process.trace("disconnected from \(server)")
         connections[server] = nil
+        if process.world.history.state.server(server) != nil { closedCount += 1 }
+        process.policy.closed(to: connection.introduction(to: process))
+        process.after(0) { [self] in process.world.network.review() }
         process.control.receive(.observed(.disconnected(server)))
         for call in calls where call.connection === connection {
             finish(call.number, .failure(Fault(.unreachable, "server \(server) is gone")))
@@ -82,7 +90,10 @@ final class PeerPort {
         let (number, network) = (callCount, process.world.network)
         calls.append(Call(number: number, connection: connection, completion: completion))
         network.send(over: connection, from: process) { receiver in
-            receiver.control.answer(kind, payload) { result in
+            let dismissal = receiver.policy.judge.dismissal(
+                of: connection.introduction(to: receiver))
+            let caller = PeerCaller { dismissal.map { Fault(.dataDirectoryUnusable, $0.reason) } }
+            receiver.control.answer(kind, payload, from: caller) { result in
                 network.send(over: connection, from: receiver) { $0.peers.finish(number, result) }
             }
         }

@@ -17,9 +17,10 @@ final class ServerProcess {
     let timeline: Timeline
     let directory: DataDirectory
     let identity: NodeIdentity
-    let membership: StoreMembership?
+    let address: String
+    var membership: StoreMembership?
     var random: SplitMix64
-    var policy = LinkPolicy()
+    var policy: LinkPolicy
     /// Whether the server has entered its cluster after this start.
     private(set) var isReady = false
 
@@ -40,6 +41,8 @@ final class ServerProcess {
         self.directory = directory
         self.membership = membership
         timeline = world.timeline
+        address = machine.address
+        policy = LinkPolicy(membership, clusterName: machine.clusterName)
         identity = NodeIdentity(store: directory.storeID, membership: membership)
         random = world.random.fork()
         uptime = random.time(0...1_000_000)
@@ -65,10 +68,6 @@ final class ServerProcess {
     /// The time that a thread takes to wake.
     func wakeTime() -> Int64 { random.exponential(mean: world.plan.wakeTime) }
 
-    func wants(_ other: ServerProcess) -> Bool {
-        hasPeers && other.hasPeers && policy.wants(other.identity, as: identity)
-    }
-
     func trace(_ line: @autoclosure () -> String) { timeline.trace("\(name): \(line())") }
 
     /// Runs an action later if the process still lives, and ends the process if its disk stops.
@@ -84,11 +83,14 @@ final class ServerProcess {
 
     /// Opens the journal and the metadata log, and starts the threads.
     ///
-    /// - Parameter peers: The servers that the cluster has named when it admitted this one.
-    func open(peers: [PeerServer]?) throws(Fault) {
+    /// - Parameter admission: The cluster's state, if it has just admitted this server.
+    func open(admission: ClusterState?) throws(Fault) {
         trace("starts on \(machine.name)")
         let plan = world.plan
-        policy = LinkPolicy(named: peers, lost: try directory.readLostServers())
+        policy.setLost(try directory.readLostServers())
+        if let admission {
+            policy.setMembers(admission.peers(of: identity.store), lastServer: admission.lastServer)
+        }
         try shard.open()
         try coordinators.open()
         var settings = ControlSettings(

@@ -96,12 +96,14 @@ final class ShardThread {
         }
     }
 
-    /// Opens a partition; `nil` if the disk is full or has stopped.
+    /// Opens a partition; `nil` after a planned fault of the disk.
     private func openPartition(_ spec: ReplicaSpec) -> Replica? {
         do throws(Fault) {
             return try openReplica(spec)
         } catch {
-            if process.isAlive, error.code != .diskFull, !process.machine.isLost {
+            if process.isAlive, error.code != .diskFull, !process.machine.isLost,
+                !process.machine.isDiskFailing
+            {
                 process.timeline.fail("\(process.name) cannot open \(spec.name): \(error)")
             }
             return nil
@@ -360,10 +362,10 @@ final class ShardThread {
         }
     }
 
-    /// Has the server restarted after a failure that only a full disk may cause.
+    /// Has the server restarted after a failure that only a planned fault of the disk may cause.
     private func restart(because error: FileError) {
         guard process.isAlive else { return }
-        if error.reason != .noSpace {
+        if error.reason != .noSpace, !process.machine.isDiskFailing {
             process.timeline.fail("\(process.name) has failed: \(error)")
         }
         process.after(0) { [self] in world.crash(process.machine, .kill, downFor: 500) }

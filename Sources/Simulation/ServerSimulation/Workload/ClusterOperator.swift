@@ -186,10 +186,14 @@ final class ClusterOperator {
                 setMode(.open, of: server.number, &random)
             }
         }
-        // A removed server runs on for a while.
         for process in world.running where process.hasPeers && state.clusterID != nil {
-            guard state.server(process.number) == nil, random.happens(percent: 30) else { continue }
-            world.switchOff(process.machine)
+            guard state.server(process.number) == nil else { continue }
+            // The members tell a removed server to stop, if it finds them.
+            if !world.plan.hasGossip, random.happens(percent: 10) {
+                world.switchOff(process.machine)
+            } else if !world.isCalm, random.happens(percent: 10) {
+                world.crash(process.machine, .kill, downFor: 100)
+            }
         }
     }
 

@@ -24,6 +24,10 @@ struct Chaos {
         switch kind {
         case .kill: world.crash(machine, .kill, downFor: duration(10...5000))
         case .powerCut: world.crash(machine, .powerCut, downFor: duration(10...5000))
+        case .newAddress:
+            // Without gossip, servers that have all moved cannot find each other.
+            if world.plan.hasGossip { machine.port += 1 }
+            world.crash(machine, .powerCut, downFor: duration(10...2000))
         case .blackout:
             for machine in machines {
                 world.crash(machine, .powerCut, downFor: duration(10...1500))
@@ -46,8 +50,26 @@ struct Chaos {
         case .fullDisk:
             machine.setFreeSpace(random.pick(0...3000))
             timeline.after(duration(200...4000)) { machine.setFreeSpace(nil) }
+        case .failingDisk: failDisk(of: machine)
         case .clockJump: jumpClock(of: machine)
         default: disturbNetwork(kind, at: machine)
+        }
+    }
+
+    /// Fails one write or sync; an operator restarts the server later.
+    private mutating func failDisk(of machine: Machine) {
+        guard !machine.isDiskFailing else { return }
+        machine.isDiskFailing = true
+        let (disk, trigger) = (machine.disk, FaultPlan.Trigger.onCall(random.pick(1...10)))
+        if random.happens(percent: 50) {
+            disk.faults.write = trigger
+        } else {
+            disk.faults.sync = trigger
+        }
+        timeline.after(duration(200...3000)) { [world] in
+            (disk.faults.write, disk.faults.sync) = (.never, .never)
+            machine.isDiskFailing = false
+            world.crash(machine, .kill, downFor: 10)
         }
     }
 

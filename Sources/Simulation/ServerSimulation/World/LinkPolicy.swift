@@ -4,22 +4,81 @@ internal import ClusterCore
 internal import ControlCore
 internal import HostCore
 
-/// Decides with which servers one server keeps a connection.
+/// Decides with which servers one server keeps a connection, by the production book and judge.
 struct LinkPolicy {
-    /// The other members, as the control plane has named them last; `nil` before it has.
-    var named: [PeerServer]?
-    var lost: Set<UInt32> = []
-    /// The highest number that the cluster has given, as far as the server knows.
-    var lastServer: UInt32 = 0
+    private(set) var judge = PeerJudge()
 
-    /// Whether a server wants a connection to another one, which gossip shows to it.
-    func wants(_ other: NodeIdentity, as own: NodeIdentity) -> Bool {
-        guard other.cluster == own.cluster, !lost.contains(other.server) else { return false }
-        guard let named else { return true }
-        if let member = named.first(where: { $0.number == other.server }) {
-            return member.store == other.store.rawValue
-        }
-        // A higher number is that of a new member, of which this server has not heard yet.
-        return other.server > lastServer
+    private var book = PeerBook()
+    private let cluster: StoreID?
+    /// The servers to dial, with their addresses.
+    private var wanted: [PeerServer] = []
+
+    init(_ membership: StoreMembership?, clusterName: String) {
+        cluster = membership?.cluster
+        judge.own = membership?.server ?? 0
+        judge.clusterName = clusterName
+    }
+
+    /// Whether the server dials a process: it has the right address for it.
+    func dials(_ other: ServerProcess) -> Bool {
+        other.membership?.cluster == cluster
+            && wanted.contains { $0.number == other.number && $0.address == other.address }
+    }
+
+    /// Returns why to refuse a server; `nil` accepts it.
+    mutating func refusal(of other: PeerJudge.Peer, at now: Int64) -> PeerJudge.Refusal? {
+        judge.judge(other, at: now).map { judge.dismissal(of: other) ?? $0 }
+    }
+
+    mutating func setMembers(_ members: [PeerServer], lastServer: UInt32) {
+        judge.setMembers(members, lastServer: lastServer)
+        book.setNamed(members, lastServer: lastServer)
+        update()
+    }
+
+    mutating func setLost(_ lost: Set<UInt32>) { judge.lost = lost }
+
+    mutating func setGossip(_ members: [ClusterMember]) {
+        book.setMembers(members)
+        update()
+    }
+
+    mutating func opened(to other: PeerJudge.Peer) {
+        judge.opened(to: other)
+        update()
+    }
+
+    mutating func closed(to other: PeerJudge.Peer) {
+        judge.closed(to: other)
+        update()
+    }
+
+    private mutating func update() {
+        book.introduced = judge.introduced
+        wanted = cluster.map { book.servers(of: $0, besides: judge.own) } ?? []
+    }
+}
+
+extension ServerProcess {
+    /// The server as it introduces itself on a connection.
+    var introduction: PeerJudge.Peer {
+        PeerJudge.Peer(
+            server: number, store: identity.store.rawValue, start: membership?.start ?? .admission,
+            lineage: membership?.lineage.starts ?? [], name: machine.name,
+            clusterName: machine.clusterName, address: address)
+    }
+
+    /// The server as gossip shows it; `nil` without a cluster.
+    var gossipMember: ClusterMember? {
+        guard let membership else { return nil }
+        typealias Name = ClusterMember.TagName
+        let tags = [
+            ClusterMember.Tag(Name.storeID, identity.store.text),
+            ClusterMember.Tag(Name.peers, address),
+            ClusterMember.Tag(Name.place, PublishedServer.place(number, in: membership.cluster)),
+            ClusterMember.Tag(Name.start, "\(membership.start.incarnation)"),
+        ]
+        return ClusterMember(
+            name: machine.name, address: address, status: .alive, since: 0, tags: tags)
     }
 }

@@ -17,8 +17,11 @@ final class Machine {
     var isStandalone = false
     /// Whether the server founds a cluster instead of joining one.
     var founds = false
-    /// Whether the disk counts as lost, so that nothing that its server does is checked.
+    /// Whether the disk counts as lost or is a copy: no client reaches its server, and it is not checked.
     var isLost = false
+    var clusterName = "main"
+    /// Changes when the machine gets another address.
+    var port = 1
     var topicDefaults = TopicDefaults()
     var featureLevelMax = UInt16.max
     /// The store on the disk, once it has asked for a place in the cluster.
@@ -28,6 +31,8 @@ final class Machine {
     /// The factor by which syncs take longer than usual.
     var slowness: Int64 = 1
     var isDiskFull = false
+    /// Whether a write or a sync may have failed since the last restart by an operator.
+    var isDiskFailing = false
     /// The crash that follows when the disk stops.
     var plannedCrash: Crash?
     var losesPowerAfterRemoval = false
@@ -39,6 +44,7 @@ final class Machine {
     }
 
     var name: String { "m\(index)" }
+    var address: String { "\(name):\(port)" }
 
     /// Leaves only a number of bytes free; `nil` makes room again.
     func setFreeSpace(_ bytes: Int?) {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ControlCore
+internal import Replication
 internal import SimulationCore
 
 /// The connections between servers. Each delivers in order, and loses what is in flight when it breaks.
@@ -8,6 +10,8 @@ final class PeerNetwork {
     final class Connection {
         unowned let first: ServerProcess
         unowned let second: ServerProcess
+        /// The introductions of both ends.
+        let peers: (first: PeerJudge.Peer, second: PeerJudge.Peer)
         /// Whether nothing arrives any more.
         fileprivate var isBroken = false
         /// The arrival of the last message to each end.
@@ -16,6 +20,12 @@ final class PeerNetwork {
         fileprivate init(_ first: ServerProcess, _ second: ServerProcess) {
             self.first = first
             self.second = second
+            peers = (first.introduction, second.introduction)
+        }
+
+        /// The introduction of the other end.
+        func introduction(to process: ServerProcess) -> PeerJudge.Peer {
+            process === first ? peers.second : peers.first
         }
 
         func peer(of process: ServerProcess) -> ServerProcess { process === first ? second : first }
@@ -58,7 +68,7 @@ final class PeerNetwork {
 
     // MARK: Connections
 
-    /// Dials where both ends want a connection, and closes the others.
+    /// Dials where a server wants a connection, and closes those that an end wants no more.
     func review() {
         for one in machines where one.process != nil {
             for other in machines[(one.index + 1)...] { review(one, other) }
@@ -67,25 +77,66 @@ final class PeerNetwork {
 
     private func review(_ one: Machine, _ other: Machine) {
         let place = place(one, other)
-        guard ends(one, other) != nil else { return close(place, noticedAfter: 0...latency) }
-        guard paths[place].connection == nil, !paths[place].isDialing else { return }
+        if let connection = paths[place].connection {
+            let (first, second) = (connection.first, connection.second)
+            let isKept =
+                accepts(first, second, as: connection.peers.second)
+                && accepts(second, first, as: connection.peers.first)
+                && first.policy.dials(second) && second.policy.dials(first)
+            if !isKept { close(place, noticedAfter: 0...latency) }
+        }
+        guard paths[place].connection == nil, !paths[place].isDialing, ends(one, other) != nil
+        else {
+            return
+        }
         paths[place].isDialing = true
         timeline.after(random.time(1...250)) { [self] in
             paths[place].isDialing = false
             guard let (first, second) = ends(one, other) else { return }
             let connection = Connection(first, second)
+            guard accepts(second, first, as: connection.peers.first),
+                accepts(first, second, as: connection.peers.second)
+            else { return review(one, other) }
             paths[place].connection = connection
             first.peers.open(connection)
             second.peers.open(connection)
         }
     }
 
-    /// The processes of two machines, if they can and want to be connected.
+    /// The processes of two machines, the dialing one first, if one can and wants to dial.
     private func ends(_ one: Machine, _ other: Machine) -> (ServerProcess, ServerProcess)? {
-        guard !isCut(one, other), let first = one.process, let second = other.process,
-            first.wants(second), second.wants(first)
-        else { return nil }
-        return (first, second)
+        guard !isCut(one, other), let first = one.process, let second = other.process else {
+            return nil
+        }
+        if first.policy.dials(second) { return (first, second) }
+        return second.policy.dials(first) ? (second, first) : nil
+    }
+
+    /// Whether a server accepts another one, which is told to stop after a final refusal.
+    private func accepts(_ judge: ServerProcess, _ other: ServerProcess, as peer: PeerJudge.Peer)
+        -> Bool
+    {
+        guard let refusal = judge.policy.refusal(of: peer, at: judge.time.milliseconds) else {
+            return true
+        }
+        judge.trace("refuses: \(refusal.reason)")
+        if refusal.isFinal {
+            other.after(latency) { other.world.dismiss(other, because: refusal.reason) }
+        }
+        return false
+    }
+
+    /// Shows each server the running ones with its cluster's name, after a delay.
+    func gossip() {
+        timeline.after(random.time(0...1000)) { [self] in
+            let running = machines.compactMap(\.process)
+            for process in running {
+                let name = process.machine.clusterName
+                process.policy.setGossip(
+                    running.filter { $0.machine.clusterName == name }.compactMap(\.gossipMember))
+            }
+            review()
+        }
     }
 
     private func close(_ place: Int, noticedAfter delay: ClosedRange<Int64>) {

@@ -3,6 +3,7 @@
 internal import ClusterCore
 internal import ControlCore
 internal import Faults
+internal import SimulatedDisk
 internal import SimulationCore
 
 /// One run: faults and requests, then a calm time in which the servers have to come to rest.
@@ -36,6 +37,7 @@ struct ServersRun {
         world.isCalm = true
         Chaos.end(in: world)
         comeToRest()
+        if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
         if world.history.state.featureLevel == 3 { timeline.mark(.levelHeld) }
         world.end()
@@ -124,6 +126,28 @@ struct ServersRun {
             try convergence.checkRest()
         }
         if timeline.failure == nil { Convergence(world).checkContent() }
+    }
+
+    /// Starts a copy of one server, or copies of several under another cluster name; no member may lose
+    /// a connection to another one.
+    private func probeCopies() {
+        let members = world.running.shuffled(using: &world.random)
+        let isRenamed = world.random.happens(percent: 50)
+        let spare = world.machines.filter { !$0.isWanted }.prefix(isRenamed ? members.count : 1)
+        guard members.count > 1, !spare.isEmpty else { return }
+        for (machine, original) in zip(spare, members) {
+            machine.disk = original.machine.disk.copy(seed: world.random.next())
+            machine.clusterName = isRenamed ? "staging" : original.machine.clusterName
+            (machine.isLost, machine.isStandalone) = (true, false)
+            world.switchOn(machine)
+        }
+        let links = members.map(\.peers.closedCount)
+        timeline.run(until: timeline.now + PeerJudge.overlapMax + 2000)
+        if members.map(\.peers.closedCount) != links {
+            timeline.fail("a copy has displaced a member")
+        }
+        for machine in spare { world.switchOff(machine) }
+        timeline.mark(.copiesRefused)
     }
 
     /// Cuts one link; its ends still have to name all leaders and get new producer ids.

@@ -122,7 +122,7 @@ final class World {
 
     private func launch(
         on machine: Machine, _ directory: DataDirectory, _ membership: StoreMembership?,
-        peers: [PeerServer]? = nil
+        admission: ClusterState? = nil
     ) throws(Fault) {
         var membership = membership
         if let start = membership?.start {
@@ -132,22 +132,23 @@ final class World {
         let process = ServerProcess(on: machine, in: self, directory, membership)
         processes.append(process)
         do throws(Fault) {
-            try process.open(peers: peers)
+            try process.open(admission: admission)
         } catch {
             process.end()
             throw error
         }
         machine.process = process
+        if plan.hasGossip { network.gossip() }
         network.review()
     }
 
-    /// Runs a part of a start, and starts again later if the disk was full or has stopped.
+    /// Runs a part of a start, and starts again later after a planned fault of the disk.
     private func attempt(on machine: Machine, _ body: () throws(Fault) -> Void) {
         do throws(Fault) {
             try body()
             guard machine.disk.isStopped else { return }
         } catch {
-            guard machine.disk.isStopped || machine.isDiskFull else {
+            guard machine.disk.isStopped || machine.isDiskFull || machine.isDiskFailing else {
                 return timeline.fail("\(machine.name) does not start: \(error)")
             }
         }
@@ -173,7 +174,7 @@ final class World {
                 let membership =
                     try directory.readMembership()
                     ?? StoreMembership(cluster: cluster, server: own.number)
-                try launch(on: machine, directory, membership, peers: state.peers(of: store))
+                try launch(on: machine, directory, membership, admission: state)
             }
         }
         let unreachable = Fault(.unreachable, "no member answers")
@@ -211,6 +212,18 @@ final class World {
         timeline.after(pause) { [self] in start(machine) }
     }
 
+    /// Ends a server that another one has told to stop; no member may be told so.
+    func dismiss(_ process: ServerProcess, because reason: String) {
+        if process.machine.isLost {
+            timeline.mark(.strangerDismissed)
+        } else if history.state.server(process.number) == nil {
+            timeline.mark(.removalTold)
+        } else {
+            timeline.fail("the member \(process.number) is told to stop: \(reason)")
+        }
+        switchOff(process.machine)
+    }
+
     /// Ends a machine's server for good.
     func switchOff(_ machine: Machine) {
         machine.isWanted = false
@@ -232,9 +245,8 @@ extension Machine {
     /// The description of a start of the machine's server.
     func announcement(_ start: StartID) -> ServerStart {
         ServerStart(
-            incarnation: start.incarnation, mark: start.mark, peersAddress: name + ":1",
+            incarnation: start.incarnation, mark: start.mark, peersAddress: address,
             grpcAddress: name + ":2", kafkaAddress: "", rack: rack, release: "1",
-            featureLevel: start == .admission
-                ? min(ClusterState.knownLevel, featureLevelMax) : ClusterState.knownLevel)
+            featureLevel: ClusterState.knownLevel)
     }
 }

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ServerSimulation
+import SimulationCore
+import Testing
+
+@Suite("Simulated servers")
+struct ServersSimulatorTests {
+    private func run(_ seed: UInt64, servers: Int, leftOut: [Int] = []) throws -> ServersReport {
+        var options = ServersOptions()
+        options.serverCount = servers
+        options.leftOut = leftOut
+        return try ServersSimulator.run(seed: seed, options)
+    }
+
+    @Test("pass their checks, and acknowledge records", arguments: [1, 2, 3, 6])
+    func passes(servers: Int) throws {
+        let report = try run(UInt64(servers), servers: servers)
+        #expect(report.records > 0)
+        #expect(report.changes > 0)
+    }
+
+    @Test("repeat a run exactly, and run otherwise without an act")
+    func determinism() throws {
+        let digest = try run(5, servers: 3).digest
+        #expect(try run(5, servers: 3).digest == digest)
+        #expect(try run(5, servers: 3, leftOut: [0]).digest != digest)
+    }
+}
