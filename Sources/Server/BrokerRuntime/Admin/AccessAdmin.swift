@@ -204,7 +204,10 @@ public struct AccessAdmin: Sendable {
                 .invalidArgument, "you are connected with this key, and would lock yourself out",
                 hint: "Use another certificate, or the socket in a server's data directory.")
         }
-        if let server = await reporter.survey().servers(withKey: fingerprint).first {
+        // Unstructured: a cancelled survey would have no reports. This server's own may be late.
+        let survey = await Task { await reporter.survey() }.value
+        let own = access.ownKey == fingerprint ? survey.asker : nil
+        if let server = survey.servers(withKey: fingerprint).first ?? own {
             throw Fault(
                 .invalidArgument, "server \(server) uses this key",
                 hint: "Give the servers certificates with new keys first.")
@@ -237,8 +240,15 @@ public struct AccessAdmin: Sendable {
         guard areAllKnown, number != survey.asker else { return .unknown }
         // A cancelled call refuses the key at once.
         try? await Task.sleep(for: .milliseconds(ClusterEntry.partingPause))
+        let name = survey.cluster.server(number)?.name ?? ""
+        // Unstructured: a cancelled call waits for the outcome too.
+        return await Task { await refuseKey(key, ofRemoved: number, named: name) }.value
+    }
+
+    private func refuseKey(
+        _ key: [UInt8], ofRemoved number: UInt32, named name: String
+    ) async -> Broker.RemovedKey {
         do throws(Fault) {
-            let name = survey.cluster.server(number)?.name ?? ""
             try await refuseKey(key, note: "server \(number) \(name), removed")
             return .refused
         } catch {

@@ -7,6 +7,7 @@ import SimulatedDisk
 import Synchronization
 import TestSupport
 import Testing
+import Threading
 
 @testable import BrokerRuntime
 
@@ -54,6 +55,18 @@ struct RefusedKeysTests {
             #expect(fault?.message.contains(reason) == true)
         }
         #expect(broker.refusedKeys.isEmpty)
+        await broker.close()
+    }
+
+    @Test("are never that of this server, even if its report is late")
+    func lateReport() async throws {
+        let (broker, _) = try open()
+        let hold = await broker.holdLogThread()
+        let fault = await #expect(throws: Fault.self) {
+            try await broker.refuseKey(Self.key(1), note: "")
+        }
+        hold.close()
+        #expect(fault?.message == "server 1 uses this key")
         await broker.close()
     }
 
