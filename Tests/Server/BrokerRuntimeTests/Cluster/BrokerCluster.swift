@@ -65,6 +65,8 @@ final class BrokerCluster: Sendable {
         var pairs: Set<Set<UInt32>> = []
         /// Servers whose messages are lost, both ways.
         var cutOff: Set<UInt32> = []
+        /// Pairs of servers without a connection.
+        var cutLinks: Set<Set<UInt32>> = []
         /// The feature level that servers know which start.
         var featureLevel = ClusterState.knownLevel
         /// Gets the server that has answered a call, and the call's kind.
@@ -82,6 +84,8 @@ final class BrokerCluster: Sendable {
     }
 
     let disks: [SimulatedFileSystem]
+    /// The rack of each server; empty for none.
+    private let racks: [String]
     private let change: @Sendable (inout BrokerSettings) -> Void
     /// Milliseconds by which the wall clocks of servers are ahead.
     private let clockLeads: Mutex<[UInt32: Int64]>
@@ -98,14 +102,21 @@ final class BrokerCluster: Sendable {
     init(
         _ count: Int, more: Int = 0, on disk: SimulatedFileSystem = SimulatedFileSystem(seed: 1),
         clockLeads: [UInt32: Int64] = [:], featureLevel: UInt16 = ClusterState.knownLevel,
+        racks: [String] = [],
         _ change: @escaping @Sendable (inout BrokerSettings) -> Void = { _ in }
     ) async throws {
+        self.racks = racks
         self.change = change
         self.clockLeads = Mutex(clockLeads)
         let others = (1..<(count + more)).map { SimulatedFileSystem(seed: UInt64($0 + 1)) }
         disks = [disk] + others
         setFeatureLevel(featureLevel)
-        for number in 1...UInt32(count) { try await start(number) }
+        do {
+            for number in 1...UInt32(count) { try await start(number) }
+        } catch {
+            await close()
+            throw error
+        }
     }
 
     /// The running broker of a server.
@@ -163,7 +174,9 @@ final class BrokerCluster: Sendable {
 
     private func broker(_ number: UInt32, for other: UInt32) -> Broker? {
         state.withLock { state in
-            let isCut = state.cutOff.contains(number) || state.cutOff.contains(other)
+            let isCut =
+                state.cutOff.contains(number) || state.cutOff.contains(other)
+                || state.cutLinks.contains([number, other])
             return isCut || state.brokers[other] == nil ? nil : state.brokers[number]
         }
     }
@@ -178,6 +191,13 @@ final class BrokerCluster: Sendable {
 
     /// Loses all messages to and from a server, whose connections stay open.
     func cutOff(_ number: UInt32) { state.withLock { _ = $0.cutOff.insert(number) } }
+
+    /// Closes the connection between two servers for good.
+    func cutLink(_ one: Broker, _ other: Broker) {
+        state.withLock { _ = $0.cutLinks.insert([one.serverNumber, other.serverNumber]) }
+        one.disconnected(from: other.serverNumber)
+        other.disconnected(from: one.serverNumber)
+    }
 
     /// Sets what happens after each call that a server has answered.
     func afterCall(_ body: @escaping @Sendable (_ server: UInt32, _ kind: UInt16) -> Void) {
@@ -241,7 +261,7 @@ final class BrokerCluster: Sendable {
     private func start(of number: UInt32, incarnation: UInt64) -> ServerStart {
         ServerStart(
             incarnation: incarnation, mark: 1, peersAddress: "server-\(number)", grpcAddress: "",
-            kafkaAddress: "", rack: "", release: "test",
+            kafkaAddress: "", rack: racks.isEmpty ? "" : racks[Int(number) - 1], release: "test",
             featureLevel: state.withLock { $0.featureLevel })
     }
 
@@ -318,6 +338,16 @@ final class BrokerCluster: Sendable {
         for number in state.withLock({ $0.brokers.keys.sorted() }) {
             try await eventually("server \(number) knows three voters") {
                 try await broker(number).voterCount(of: .metadata) == 3
+            }
+        }
+    }
+
+    /// Returns once each server has begun two more rounds of upkeep, so that the first one is over.
+    func waitForUpkeep() async throws {
+        let due = BrokerClock.system.monotonic() + 2000
+        for broker in running {
+            try await eventually("server \(broker.serverNumber) has kept up") {
+                try await broker.inspectControl { $0.now.milliseconds } > due
             }
         }
     }
@@ -415,11 +445,11 @@ final class BrokerCluster: Sendable {
 
 /// Runs a test with a cluster, which is closed however the test ends.
 func withCluster(
-    _ count: Int, featureLevel: UInt16 = ClusterState.knownLevel,
+    _ count: Int, featureLevel: UInt16 = ClusterState.knownLevel, racks: [String] = [],
     changing change: @escaping @Sendable (inout BrokerSettings) -> Void = { _ in },
     _ body: (BrokerCluster) async throws -> Void
 ) async throws {
-    let cluster = try await BrokerCluster(count, featureLevel: featureLevel, change)
+    let cluster = try await BrokerCluster(count, featureLevel: featureLevel, racks: racks, change)
     do {
         try await body(cluster)
     } catch {

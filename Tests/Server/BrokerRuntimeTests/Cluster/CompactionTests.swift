@@ -64,16 +64,6 @@ struct CompactionTests {
         }
     }
 
-    /// Returns once each server has begun two rounds of upkeep, so that the first one is over.
-    private func waitForUpkeep(in cluster: BrokerCluster) async throws {
-        let due = BrokerClock.system.monotonic() + 2000
-        for broker in cluster.running {
-            try await eventually("server \(broker.serverNumber) has kept up") {
-                try await broker.inspectControl { $0.now.milliseconds } > due
-            }
-        }
-    }
-
     private func hasSnapshot(_ broker: Broker) throws -> Bool {
         var replay = ClusterReplay(growthMin: Self.growthMin)
         _ = try broker.metadata.snapshot().replay(
@@ -169,7 +159,7 @@ struct CompactionTests {
             for number in 1...50 { try await change(cluster.broker(1), number) }
             cluster.setFeatureLevel(ClusterState.knownLevel)
             for number in 1...UInt32(3) {
-                try await waitForUpkeep(in: cluster)
+                try await cluster.waitForUpkeep()
                 for broker in cluster.running { #expect(try !hasSnapshot(broker)) }
                 try await cluster.crash(number)
                 try await cluster.start(number)

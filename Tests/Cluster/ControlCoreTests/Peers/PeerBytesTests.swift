@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import HostCore
+import RaftCore
+import Records
+import Replication
+import TestSupport
+import Testing
+
+@testable import ControlCore
+
+/// Servers of earlier releases send and read these bytes, so they never change.
+@Suite("The bytes of the control plane's calls and notes")
+struct PeerBytesTests {
+    private let group = GroupID(high: 1, low: .max, partition: 7)
+    private let narrowGroup = "0000000000000001 ffffffffffffffff 00000007"
+    private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
+    private let store = "0000000000000000 0000000000000009"
+
+    private func check<Payload: PeerPayload>(
+        _ value: Payload, _ hex: String, sourceLocation: SourceLocation = #_sourceLocation
+    ) {
+        let golden = GoldenPayload(hex)
+        let faults = golden.mismatches(of: value.encoded) { Payload(decoding: $0)?.encoded }
+        #expect(faults == [], sourceLocation: sourceLocation)
+    }
+
+    @Test func kinds() {
+        let kinds: [PeerCallKind] = [
+            AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
+            RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
+            LeadersCall.kind,
+        ]
+        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19])
+    }
+
+    @Test func admit() {
+        let start = ServerStart(
+            incarnation: 2, mark: 3, peersAddress: "p", grpcAddress: "g", kafkaAddress: "k",
+            rack: "r", release: "v", featureLevel: 3)
+        check(
+            AdmitCall(store: StoreID(rawValue: 9), name: "s", start: start),
+            """
+            00000019 0111 \(store) 000173 00000000
+            0112 00000000 0000000000000002 0000000000000003 000170 000167 00016b 000172 000176 0003
+            """)
+        var state = ClusterState()
+        state.apply(.server(.found(store: StoreID(rawValue: 9), name: "s")))
+        check(
+            AdmitCall.Response(state: state),
+            """
+            0130 0000000000000001 \(store) 00000001 0000 0000000000000000 0000
+            00000001 00000001 \(store) 000173 00 0000000000000000 0000000000000000 00
+            00000000 00000000 00000000
+            """)
+    }
+
+    @Test func change() {
+        check(
+            ChangeCall(
+                request: ClusterEvent.RequestID(rawValue: 5),
+                event: .server(.takeProducerIDs(2, count: 1000))),
+            "0000000000000000 0000000000000005 0115 00000002 000003e8")
+        check(ChangeCall.Response(end: 8, outcome: .done), "0000000000000008 00")
+        check(
+            ChangeCall.Response(end: 8, outcome: .producerIDs(1..<3)),
+            "0000000000000008 02 0000000000000001 0000000000000003")
+    }
+
+    @Test func report() {
+        check(ReportCall(), "")
+        let report = ServerReport(
+            time: 5, freeBytes: 6, totalBytes: 7, oldCopies: [2], ruleFiles: [])
+        let earlier = """
+            01 0000000000000005 00 0000000000000006 0000000000000007 00 0000
+            00000000 00000000 00000000 00000001 00000002 00 00000000 00000000 00000000 0000
+            """
+        // Earlier releases ignore the shared settings and the refused copies at the end.
+        let golden = GoldenPayload(earlier + "0000 00000000")
+        #expect(ReportCall.Response(report).encoded == golden.bytes)
+        for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
+            #expect(ReportCall.Response(decoding: bytes)?.report == report)
+        }
+        for bytes in golden.truncations + golden.corruptions {
+            guard let encoded = ReportCall.Response(decoding: bytes)?.encoded else { continue }
+            #expect(ReportCall.Response(decoding: encoded)?.encoded == encoded)
+        }
+    }
+
+    @Test func transfer() {
+        check(TransferCall(group: group, heir: 4), narrowGroup + "00000004")
+        check(TransferCall.Response(), "")
+    }
+
+    @Test func follow() {
+        check(FollowCall(end: 258), "0000000000000102")
+        check(FollowCall.Response(), "")
+    }
+
+    @Test func remains() {
+        check(RemainsCall(lost: [3, 2], isFinal: true), "01 00000002 00000003")
+        check(RemainsCall(lost: [], isFinal: false), "00")
+        #expect(RemainsCall(decoding: [2]) == nil && RemainsCall(decoding: []) == nil)
+        let id = ReplicaID(node: 3, life: .max)
+        let members = Configuration(
+            voters: [ReplicaID(node: 1, life: 5), id], outgoing: [id],
+            learners: [ReplicaID(node: 9, life: 6)])
+        let survivor = Survivor(
+            id: id, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(4),
+            configuration: members, votes: true, canLead: false)
+        let replicas = [RemainingReplica(group: group, survivor: survivor, end: 17)]
+        let response = RemainsCall.Response(replicas: replicas)
+        check(
+            response,
+            """
+            \(wideGroup) 0000000000000003 ffffffffffffffff
+            0000000000000009 0000000000000002 0000000000000004 0000000000000001 0000000000000011
+            0000000000000002 0000000000000001 0000000000000005 0000000000000003 ffffffffffffffff
+            0000000000000001 0000000000000003 ffffffffffffffff
+            0000000000000001 0000000000000009 0000000000000006
+            """)
+        #expect(RemainsCall.Response(decoding: response.encoded)?.replicas == replicas)
+    }
+
+    @Test func restore() {
+        let order = GroupRestoration(
+            group: group, lastIndex: LogIndex(9), lastTerm: Term(2), term: Term(1004),
+            learners: [ReplicaID(node: 3, life: .max)])
+        check(
+            RestoreCall(orders: [order]),
+            """
+            \(wideGroup) 0000000000000009 0000000000000002 00000000000003ec
+            0000000000000001 0000000000000003 ffffffffffffffff
+            """)
+        #expect(RestoreCall(decoding: RestoreCall(orders: [order]).encoded)?.orders == [order])
+        check(RestoreCall.Response(), "")
+    }
+
+    @Test func committed() {
+        check(CommittedCall(), "")
+        check(CommittedCall.Response(258), "0000000000000102")
+    }
+
+    @Test func defaults() {
+        check(
+            DefaultsCall(set: [TopicOverride(name: "a", value: "1")], reset: ["b"]),
+            "0124 0000000000000000 0000000000000000 0001 000161 000131 00000001 000162")
+        check(DefaultsCall.Response(258), "0000000000000102")
+    }
+
+    @Test func leaders() {
+        check(LeadersCall(servers: [1, 4]), "00000002 00000001 00000004")
+        let note = LeaderNote(group: group, term: Term(5), inSync: [1])
+        check(
+            LeadersCall.Response(connected: [1, 2], led: [1: [note]]),
+            """
+            00000002 00000001 00000002
+            00000001 00000001 00000001 00000020 \(narrowGroup) 0000000000000005 00000001
+            """)
+    }
+
+    @Test func notes() {
+        let capacity = ServerCapacity(totalBytes: 1, freeBytes: 2, replicaBytes: 3, replicasMax: 4)
+        let notes: [(PeerNote, kind: UInt16, hex: String)] = [
+            (
+                .leader(LeaderNote(group: group, term: Term(5), inSync: [1, 300])), 1,
+                narrowGroup + "0000000000000005 00000001 0000012c"
+            ),
+            (
+                .leader(LeaderNote(group: group, term: Term(5), inSync: [])), 1,
+                narrowGroup + "0000000000000005"
+            ),
+            (.room(isFull: true), 2, "00"), (.room(isFull: false), 2, "01"),
+            (
+                .capacity(capacity), 3,
+                "0000000000000001 0000000000000002 0000000000000003 0000000000000004"
+            ),
+            (.clock(Timestamp(milliseconds: 258)), 4, "0000000000000102"),
+        ]
+        for (note, kind, hex) in notes {
+            let golden = GoldenPayload(hex)
+            #expect(note.encoded == (kind, golden.bytes))
+            #expect(PeerNote(kind: kind, payload: golden.bytes) == note)
+            #expect(PeerNote(kind: 5, payload: golden.bytes) == nil)
+            // Only an explicit 0 means a full disk.
+            for bytes in golden.truncations where kind != 2 {
+                #expect(
+                    PeerNote(kind: kind, payload: bytes).map { $0.encoded.payload == bytes } ?? true
+                )
+            }
+            for bytes in golden.corruptions {
+                guard let other = PeerNote(kind: kind, payload: bytes) else { continue }
+                #expect(PeerNote(kind: kind, payload: other.encoded.payload) == other)
+            }
+            // Later releases may append fields.
+            if kind > 2 {
+                #expect(PeerNote(kind: kind, payload: golden.bytes + golden.bytes) == note)
+            }
+        }
+    }
+}

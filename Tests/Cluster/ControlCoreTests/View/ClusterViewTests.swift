@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Faults
+import HostCore
+import Records
+import Replication
+import Testing
+
+@testable import ControlCore
+
+@Suite("A server's view of its cluster")
+struct ClusterViewTests {
+    private let group = GroupID(high: 1, low: 2, partition: 0)
+
+    /// Three servers.
+    private var state: ClusterState {
+        var state = ClusterState()
+        state.apply(.server(.found(store: StoreID(rawValue: 1), name: "s1")))
+        for number: UInt128 in [2, 3] {
+            state.apply(
+                .server(.admit(store: StoreID(rawValue: number), name: "s\(number)", silent: nil)))
+        }
+        return state
+    }
+
+    private func note(_ term: UInt64, inSync: [UInt32] = [1, 2, 3]) -> LeaderNote {
+        LeaderNote(group: group, term: Term(term), inSync: inSync)
+    }
+
+    /// The view of server 1, in which server 2 leads the group and server 3 is connected too.
+    private func view(at now: Int64 = 0, after changes: ViewChange...) -> ClusterView {
+        var view = ClusterView(own: 1, at: now)
+        let first: [ViewChange] = [
+            .state(state), .connected(2), .connected(3), .note(.leader(note(1)), from: 2),
+        ]
+        for change in first + changes { view.apply(change, at: now) }
+        return view
+    }
+
+    @Test(
+        "the leader of a new topic may be known before the topic, that of a deleted one is not kept"
+    )
+    func deletedTopics() {
+        #expect(view().leader(of: group)?.server == 2)
+        var cluster = state
+        cluster.apply(.topicCreated(id: group.topic, name: "logs", partitionCount: 1, settings: []))
+        cluster.apply(.topicDeleted(id: group.topic))
+        let view = view(after: .state(cluster), .forget([group]), .note(.leader(note(2)), from: 2))
+        #expect(view.leader(of: group) == nil)
+        #expect(view.inSync(of: group) == nil)
+    }
+
+    @Test("the word of an earlier term counts no more")
+    func earlierTerm() {
+        let view = view(
+            after: .note(.leader(note(3, inSync: [3])), from: 3), .note(.leader(note(2)), from: 2))
+        #expect(view.leader(of: group) == ClusterView.Leader(server: 3, term: Term(3)))
+        #expect(view.inSync(of: group) == [3])
+    }
+
+    @Test("a server is expected back for a while after it was lost")
+    func expected() {
+        var view = view()
+        #expect((1...3).allSatisfy { view.isExpected($0, at: 50_000) })
+        view.apply(.disconnected(2), at: 50_000)
+        let end = 50_000 + ClusterView.returnTime
+        #expect(view.isExpected(2, at: end - 1))
+        #expect(!view.isExpected(2, at: end))
+        #expect(view.isExpected(3, at: end))
+    }
+
+    @Test("a server is silent from the loss of its connection until the next one")
+    func silence() {
+        var view = view(at: 5)
+        #expect(view.silence(of: 1, at: 10) == nil && view.silence(of: 2, at: 10) == nil)
+        #expect(view.silence(of: 4, at: 10) == 5, "it was never there")
+        view.apply(.disconnected(2), at: 10)
+        view.apply(.disconnected(2), at: 30)
+        #expect(view.silence(of: 2, at: 30) == 20)
+        view.apply(.connected(2), at: 30)
+        #expect(view.silence(of: 2, at: 30) == nil)
+    }
+
+    @Test("the policy for leaders changes with everything that they look at, and with nothing else")
+    func leaderPolicy() {
+        #expect(view().leaderPolicy == LeaderPolicy(eligible: [1, 2, 3], isMoving: false))
+        #expect(view(after: .disconnected(3)).leaderPolicy.eligible == [1, 2])
+        #expect(view(after: .report(.diskIsFull(true))).leaderPolicy.eligible == [2, 3])
+        #expect(view(after: .note(.room(isFull: true), from: 2)).leaderPolicy.eligible == [1, 3])
+        var cluster = state
+        cluster.apply(.server(.setMode(2, .maintenance)))
+        #expect(view(after: .state(cluster)).leaderPolicy.eligible == [1, 3])
+        cluster = state
+        let (here, there) = (ReplicaSet(voters: [1]), ReplicaSet(voters: [2]))
+        cluster.apply(.topic(.create(id: group.topic, name: "a", partitions: [here], settings: [])))
+        cluster.apply(.topic(.place(id: group.topic, partition: 0, assignment: 1, there)))
+        #expect(view(after: .state(cluster)).leaderPolicy.isMoving)
+        let capacity = ViewChange.note(.capacity(ServerCapacity()), from: 2)
+        #expect(view(after: capacity).leaderPolicy == view().leaderPolicy)
+    }
+
+    @Test("a leader that only others reach is named, until a later one or a connection replaces it")
+    func relayed() {
+        var view = view(after: .disconnected(3), .relayed([3: [note(2, inSync: [2, 3])]]))
+        #expect(view.leader(of: group)?.server == 3 && view.inSync(of: group) == [2, 3])
+        #expect(view.isExpected(3, at: 2 * ClusterView.returnTime))
+        var later = view
+        later.apply(.note(.leader(note(3)), from: 2), at: 0)
+        #expect(later.leader(of: group)?.server == 2)
+        view.apply(.connected(3), at: 0)
+        #expect(!view.isRelayed(3))
+    }
+
+    @Test("no new server counts as refused that another member has admitted meanwhile")
+    func admittedElsewhere() {
+        let (store, fault) = (StoreID(rawValue: 7), Fault(.invalidArgument, "the name is taken"))
+        let refused = view(after: .admission(store, name: "four", refusal: fault)).refusals
+        #expect(refused.present(at: 1, besides: [StoreID(rawValue: 8)]).map(\.name) == ["four"])
+        #expect(refused.present(at: 1, besides: [store]).isEmpty)
+    }
+}

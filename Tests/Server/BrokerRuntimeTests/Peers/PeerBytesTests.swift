@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Records
+import Replication
+import TestSupport
+import Testing
+
+@testable import BrokerRuntime
+
+/// Servers of earlier releases send and read these bytes, so they never change.
+@Suite("The bytes of the broker's calls")
+struct PeerBytesTests {
+    private let group = GroupID(high: 1, low: .max, partition: 7)
+    private let wideGroup = "0000000000000001 ffffffffffffffff 0000000000000007"
+
+    private func check<Payload: PeerPayload>(
+        _ value: Payload, _ hex: String, sourceLocation: SourceLocation = #_sourceLocation
+    ) {
+        let golden = GoldenPayload(hex)
+        let faults = golden.mismatches(of: value.encoded) { Payload(decoding: $0)?.encoded }
+        #expect(faults == [], sourceLocation: sourceLocation)
+    }
+
+    private func check<Call: PeerCall>(
+        kind: UInt16, _ call: Call, _ request: String, _ response: Call.Response, _ hex: String,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) {
+        #expect(Call.kind.rawValue == kind, sourceLocation: sourceLocation)
+        check(call, request, sourceLocation: sourceLocation)
+        check(response, hex, sourceLocation: sourceLocation)
+    }
+
+    @Test(arguments: PeerCallKind.allCases) func golden(kind: PeerCallKind) {
+        switch kind {
+        case .describe: checkDescribe()
+        case .find: checkFind()
+        case .backlog: checkBacklog()
+        case .invite:
+            let payload = Broker.Invitation(cluster: "c", gossipAddress: "h:1").payload
+            check(kind: 11, InviteCall(bytes: payload), "63 0a 683a31", NoContent(), "")
+        case .present: check(kind: 12, PresenceCall(), "", NoContent(), "")
+        case .clients: checkClients()
+        case .audit:
+            check(kind: 14, AuditCall(bytes: Array("{}\n{}".utf8)), "7b7d 0a 7b7d", .init(), "")
+        case .positions:
+            let position = GroupPosition(group: "ab", partition: group, offset: 258)
+            check(
+                kind: 15, PositionsCall(part: 5, leader: 2), "0000000000000005 0000000000000002",
+                .init(positions: [position]),
+                "0000000000000001 ffffffffffffffff 00000007 0000000000000102 0002 6162")
+        case .redeem: check(kind: 18, RedeemCall(bytes: [1, 2]), "0102", .init(bytes: [3]), "03")
+        // ControlCoreTests has the calls of the control plane.
+        case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
+            .defaults,
+            .leaders:
+            break
+        }
+    }
+
+    private func checkDescribe() {
+        let partition = PartitionDescription(
+            number: 7, logStartOffset: 1, highWatermark: 9, sizeBytes: 100, segmentCount: 2,
+            state: "read-only", damaged: [3..<4])
+        check(
+            kind: 6, DescribeCall(groups: [group, group]), wideGroup + wideGroup,
+            .init(partitions: [nil, partition]),
+            """
+            0000000000000000
+            0000000000000001 0000000000000007 0000000000000001 0000000000000009 0000000000000064
+            0000000000000002 0000000000000001 0000000000000001 0000000000000003 0000000000000004
+            """)
+        #expect(
+            PartitionState.allCases.map(\.rawValue) == [
+                "online", "read-only", "failed", "elsewhere",
+            ])
+    }
+
+    private func checkFind() {
+        let queries: [(OffsetQuery, String)] = [
+            (.earliest, "0000000000000000 0000000000000000"),
+            (.latest, "0000000000000001 0000000000000000"),
+            (.offset(5), "0000000000000002 0000000000000005"),
+            (.timestamp(Timestamp(milliseconds: -1)), "0000000000000003 ffffffffffffffff"),
+            (.last(6), "0000000000000004 0000000000000006"),
+        ]
+        let found = FoundOffset(
+            offset: 3, timestamp: Timestamp(milliseconds: 5), logStartOffset: 1, highWatermark: 9)
+        for (query, hex) in queries {
+            check(
+                kind: 7, FindCall(group: group, query: query), wideGroup + hex, .init(found: found),
+                "0000000000000003 0000000000000001 0000000000000009 0000000000000005")
+        }
+    }
+
+    private func checkBacklog() {
+        check(
+            kind: 8, BacklogCall(group: group, committed: 4, now: Timestamp(milliseconds: 9)),
+            wideGroup + "0000000000000004 0000000000000009",
+            .init(
+                backlog: Backlog(logStartOffset: 1, highWatermark: 9, records: 8, milliseconds: 5)),
+            "0000000000000001 0000000000000009 0000000000000008 0000000000000005")
+    }
+
+    private func checkClients() {
+        let refusal = ClientReport.Refusal(
+            host: "h", principal: "p", reason: "r", count: 2, time: 5)
+        check(
+            kind: 13, ClientsCall(), "", .init(report: ClientReport(refusals: [refusal])),
+            "01 00000000 00000001 000168 000170 000172 0000000000000002 0000000000000005")
+    }
+}
