@@ -181,6 +181,26 @@ struct BrokerTests {
         await again.close()
     }
 
+    @Test("names the fault of the disk if it cannot read a change back, and goes on afterwards")
+    func unreadableChanges() async throws {
+        let disk = SimulatedFileSystem()
+        let broker = try BrokerFixture.open(disk)
+        _ = try await broker.createTopic("first", partitionCount: 1, settings: [:])
+        var faults = FaultPlan()
+        (faults.read, faults.pathPart) = (.always, "/meta")
+        disk.faults = faults
+        for name in ["unread", "refused"] {
+            let fault = await #expect(throws: Fault.self) {
+                try await broker.createTopic(name, partitionCount: 1, settings: [:])
+            }
+            #expect(fault?.message.contains("/data/meta") == true, "\(String(describing: fault))")
+        }
+        disk.faults = FaultPlan()
+        _ = try await broker.createTopic("last", partitionCount: 1, settings: [:])
+        #expect(broker.topics.map(\.name) == ["first", "last", "unread"])
+        await broker.close()
+    }
+
     @Test("answers what waits when it is closed, and refuses what comes after")
     func closes() async throws {
         let broker = try BrokerFixture.open(SimulatedFileSystem())

@@ -16,7 +16,8 @@ final class MetadataLog {
     private var logStartOffset = Offset.zero
     /// The appends without an outcome, or whose records are not applied yet.
     private var appendCount = 0
-    private var hasFailed = false
+    /// The reason why the last turn could not apply all committed records.
+    private var readFailure: Fault?
 
     /// The limit of a snapshot in bytes, which leaves some room in its batch.
     private static let snapshotSizeMax = 60 << 20
@@ -43,6 +44,9 @@ final class MetadataLog {
     var appendsHere: Bool {
         isControlling || leadership == nil && context.view.controllers == [context.own]
     }
+
+    /// The fault for changes at this server; a controller must be able to read what it commits.
+    var refusal: Fault? { context.failure ?? (leadership == nil ? nil : readFailure) }
 
     // MARK: Following
 
@@ -76,14 +80,14 @@ final class MetadataLog {
     /// Applies new records like ``apply(_:)``, and logs when that fails or works again.
     func follow(_ snapshot: LogSnapshot) -> [ClusterEvent] {
         let (events, failure) = apply(snapshot)
-        if let failure, !hasFailed {
+        if let failure, readFailure == nil {
             context.log(
                 .error, "changes of the cluster cannot be read; trying again each second",
                 ["error": "\(failure)"])
-        } else if failure == nil, hasFailed {
+        } else if failure == nil, readFailure != nil {
             context.log(.notice, "following the cluster's changes again")
         }
-        hasFailed = failure != nil
+        readFailure = failure
         return events
     }
 
@@ -116,7 +120,9 @@ final class MetadataLog {
             self.appendCount -= 1
             completion(result)
         }
-        let applied = step(of: finish) { (end: Offset) in
+        let applied = step(of: finish) { (end: Offset) throws(Fault) in
+            // The turn that brings the outcome has tried to read the records.
+            if let failure = self.readFailure, self.next < end { throw failure }
             self.reach(end, within: Self.applyTime) { finish($0.map { end }) }
         }
         context.commit({ .append(batch, inTerm: term, $0) }, then: applied)

@@ -100,7 +100,7 @@ package final class Proposals {
         atMost milliseconds: Int64 = Proposals.patience, then completion: @escaping Completion<Void>
     ) {
         context.wait(atMost: milliseconds) {
-            self.hasController || self.context.failure != nil
+            self.hasController || self.metadata.refusal != nil
         } then: {
             completion($0 ? .success(()) : .failure(Self.noController))
         }
@@ -110,7 +110,7 @@ package final class Proposals {
     func beginNext() -> Bool {
         guard !isBusy, let proposal = queue.popFirst() else { return false }
         // The controller may have been lost while the proposal was queued.
-        guard hasController || context.failure != nil else {
+        guard hasController || metadata.refusal != nil else {
             enqueue(proposal)
             return true
         }
@@ -186,7 +186,7 @@ package final class Proposals {
     ) {
         guard let first = changes.first else { preconditionFailure("an attempt without a change") }
         do throws(Fault) {
-            if let failure = context.failure { throw failure }
+            if let failure = metadata.refusal { throw failure }
             guard hasController else { throw Self.noController }
             for change in changes { try peers.noteRecording(of: change.event) }
             if !metadata.appendsHere, let controller = otherController {
@@ -289,7 +289,7 @@ package final class Proposals {
             guard metadata.appendsHere else {
                 throw Fault(.notLeader, "server \(context.own) is not the controller")
             }
-            if let fault = context.failure ?? caller.dismissal() { throw fault }
+            if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
             try append([(call.event, call.request)]) { result in
                 completion(result.map { ChangeCall.Response(end: $0.end, outcome: $0.outcomes[0]) })
             }
