@@ -18,6 +18,9 @@ package final class MajorityRecovery {
     /// The replicas that the remaining servers have, by group.
     private typealias Remains = [GroupID: [RemainingReplica]]
 
+    /// Milliseconds in which restored groups have a leader; less than the caller waits.
+    private static let restorationTime: Int64 = 20_000
+
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
@@ -155,9 +158,45 @@ package final class MajorityRecovery {
                 completion($0.map { RemainsCall.Response(replicas: $0.replicas) })
             }
         }
-        handlers.add(RestoreCall.self) { [context] call, _, completion in
-            context.ask(.restore(call.orders)) { completion($0.map { _ in NoContent() }) }
+        handlers.add(RestoreCall.self) { [self] call, _, completion in
+            let deadline = context.now.milliseconds + Self.restorationTime
+            context.ask(
+                .restore(call.orders),
+                then: step(of: completion) { [self] _ in
+                    awaitLeaders(of: call.orders, until: deadline, then: completion)
+                })
         }
+    }
+
+    /// Continues once restored groups have committed an entry; until then a crash undoes the restoration.
+    private func awaitLeaders(
+        of orders: [GroupRestoration], until deadline: Int64,
+        then completion: @escaping Completion<NoContent>
+    ) {
+        let listed = step(of: completion) { [self] (response: HostResponse) throws(Fault) in
+            let led = Set(
+                response.leaderships.map { GroupID(topic: $0.topic, partition: Int($0.partition)) })
+            let waiting = orders.filter { order in
+                // A group may have gone on to another server, or have been deleted.
+                let leader = context.view.leader(of: order.group)
+                let isElsewhere = leader.map {
+                    $0.term > order.term && $0.server ?? context.own != context.own
+                }
+                return !led.contains(order.group) && isElsewhere == false
+            }
+            guard !waiting.isEmpty else { return completion(.success(NoContent())) }
+            guard context.now.milliseconds < deadline else {
+                throw Fault(
+                    .storageFailed,
+                    "server \(context.own) cannot store the restoration of \(waiting.count) groups")
+            }
+            context.wait(atMost: 20) {
+                false
+            } then: { [self] _ in
+                awaitLeaders(of: waiting, until: deadline, then: completion)
+            }
+        }
+        context.ask(.listLeaderships, then: listed)
     }
 
     // MARK: Groups

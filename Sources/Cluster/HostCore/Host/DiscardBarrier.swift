@@ -23,12 +23,15 @@ struct DiscardBarrier {
         return true
     }
 
+    /// The replica of the metadata log; `nil` after a failure, when nothing becomes durable any more.
+    static func metadata(at node: ReplicaNode) -> Replica? {
+        guard node.journal.failure == nil else { return nil }
+        return node.replica(of: .metadata).flatMap { $0.log.failure == nil ? $0 : nil }
+    }
+
     private mutating func isDurable(at node: ReplicaNode) -> Bool {
         let journal = node.journal
-        // After a failure nothing becomes durable any more, and the server has to be able to stop.
-        guard let metadata = node.replica(of: .metadata), metadata.log.failure == nil,
-            journal.failure == nil
-        else { return true }
+        guard let metadata = Self.metadata(at: node) else { return true }
         let commit = needed ?? metadata.raft.commit
         needed = commit
         guard journal.record(of: .metadata)?.commit ?? .zero >= commit else {

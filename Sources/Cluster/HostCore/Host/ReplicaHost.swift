@@ -50,9 +50,13 @@ package final class ReplicaHost {
     /// ``ReplicaCommand/remove(_:)`` now; otherwise it asks again after each sync.
     package func mayDiscard() -> Bool { barrier?.isPassed(at: node) ?? true }
 
+    /// Whether released replicas keep their votes and folders until the next start, because the events
+    /// that have released them cannot be made durable.
+    package var keepsReleased: Bool { barrier != nil && DiscardBarrier.metadata(at: node) == nil }
+
     /// Removes a replica; if `forgetting`, also its term and vote.
     package func remove(_ group: GroupID, forgetting: Bool) {
-        node.remove(group, forgetting: forgetting)
+        node.remove(group, forgetting: forgetting && !keepsReleased)
         names[group] = nil
         steward.remove(group)
         endDeparture(of: group)

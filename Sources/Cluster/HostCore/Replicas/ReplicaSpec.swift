@@ -73,6 +73,8 @@ package struct ReplicaSpec: Sendable, Equatable {
         settings.segmentSizeMax = segmentSize
         // Write a checkpoint with each event: nothing else could reveal a lost tail at once.
         settings.checkpointInterval = 0
+        // The log begins with a snapshot, without which a server would not know its peers after a crash.
+        settings.startsAtCommittedRecord = true
         let isFounder = identity.server == ClusterState.founder
         return ReplicaSpec(
             group: .metadata, topic: "__cordwood_metadata",

@@ -94,6 +94,8 @@ extension Raft {
             marks.insert(.steppedDownForStalledDisk)
             return becomeFollower(in: term, of: nil, because: .storageStalled, into: &effects)
         }
+        // No reply comes for a read of a leader that has become, or is becoming, the only voter.
+        confirmReads(into: &effects)
         tickTransfer(into: &effects)
         noteCloseFollowers()
         if fallQuiet(into: &effects) { return }

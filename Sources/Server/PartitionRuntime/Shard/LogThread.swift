@@ -344,7 +344,7 @@ extension LogThread {
             for partition in partitions { release(partition, because: fault) }
         case .remove(let folders):
             // The next start removes them.
-            guard !isStopping else { return }
+            guard !isStopping, !host.keepsReleased else { return }
             for folder in folders { jobs.add(FolderRemovalJob(folder: folder)) }
         case .openLater(let partition, let spec): openLater(partition, by: spec)
         case .configure(let groups, let settings):

@@ -63,8 +63,8 @@ struct Convergence {
         }
         for process in processes {
             try checkReplicas(of: process)
-            try expect(
-                process.control.openCount == 0, "\(process.name) does not reply to a request")
+            let open = process.control.unanswered
+            try expect(open.isEmpty, "\(process.name) does not reply to \(open)")
         }
         // A standalone server confirms deletions only before a snapshot.
         try expect(state.clusterID == nil || state.deletions.isEmpty, "a deletion is not confirmed")

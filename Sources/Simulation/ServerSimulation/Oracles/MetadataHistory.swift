@@ -39,8 +39,8 @@ final class MetadataHistory {
         let start = compared[process.identity.store] ?? .zero
         guard log.highWatermark > start, process.isAlive, !process.machine.isLost else { return }
         do throws(Fault) {
-            compared[process.identity.store] = try log.replay(
-                from: start, of: "the metadata log", damagedIndex: { _ in }
+            compared[process.identity.store] = try log.forEachRecord(
+                from: start, of: "the metadata log"
             ) { record throws(Fault) in
                 let entry = Entry(key: record.key ?? [], value: record.value ?? [])
                 try take(entry, at: record.offset.rawValue, of: process)

@@ -134,7 +134,7 @@ final class RecordLedger {
         var serials: [Offset: UInt64] = [:]
         var latest: [[UInt8]: UInt64] = [:]
         do throws(Fault) {
-            try replica.log.snapshot.replay(from: .zero, of: replica.name, damagedIndex: { _ in }) {
+            try replica.log.snapshot.forEachRecord(from: .zero, of: replica.name) {
                 record in
                 let serial = (record.value ?? []).reduce(0) { $0 << 8 | UInt64($1) }
                 serials[record.offset] = serial

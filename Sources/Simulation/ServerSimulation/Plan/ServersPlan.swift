@@ -2,7 +2,7 @@
 
 internal import SimulationCore
 
-/// The servers, settings and acts that a seed draws. Times are in milliseconds.
+/// The servers, settings and acts that a seed draws, with times in milliseconds.
 struct ServersPlan {
     /// The most machines of a run.
     static let machinesMax = 7

@@ -16,7 +16,7 @@ final class ControlThread {
     /// The topics that clients of this server see.
     private(set) var catalog: Set<TopicID> = []
     /// The requests and calls without a reply.
-    private(set) var openCount = 0
+    private(set) var unanswered: [String] = []
 
     private unowned let process: ServerProcess
     private var inputs: [(ControlNode) -> Void] = []
@@ -75,7 +75,7 @@ final class ControlThread {
             report.topicDefaults = process.machine.topicDefaults.entries
             return reply(.success(ReportCall.Response(report).encoded))
         }
-        let counted = count("a call", reply)
+        let counted = count("call \(kind)", reply)
         submit { $0.answer(kind: kind, payload: payload, from: caller, reply: counted) }
     }
 
@@ -83,11 +83,12 @@ final class ControlThread {
         Value
     > {
         var isAnswered = false
-        openCount += 1
+        let label = "\(name) of \(process.timeline.now) ms"
+        unanswered.append(label)
         return { [self] result in
             if isAnswered { process.timeline.fail("\(process.name) replies twice to \(name)") }
             isAnswered = true
-            openCount -= 1
+            if let place = unanswered.firstIndex(of: label) { unanswered.remove(at: place) }
             if case .failure(let fault) = result { process.trace("\(name) fails: \(fault)") }
             reply(result)
         }
@@ -182,8 +183,8 @@ final class ControlThread {
         node.stop(because: Fault(.shuttingDown, "the server stops"))
         for input in inputs { input(node) }
         for case .reply(let reply) in Array(outputs) + node.endTurn() { reply() }
-        guard openCount > 0 else { return }
-        process.timeline.fail("\(process.name) stops with \(openCount) requests without a reply")
+        guard !unanswered.isEmpty else { return }
+        process.timeline.fail("\(process.name) stops without a reply to \(unanswered)")
     }
 
     func end() {

@@ -69,7 +69,7 @@ final class CoordinatorHost {
         let log = try process.shard.openInternal(spec)
         guard process.hasPeers else { return }
         var core = GroupCore(settings: GroupSettings(), seed: 0)
-        try log.replay(from: .zero, of: spec.name, damagedIndex: { _ in }) { record throws(Fault) in
+        try log.forEachRecord(from: .zero, of: spec.name) { record throws(Fault) in
             try core.replay(Fact(record))
         }
         (former, isMoving) = (core, true)
@@ -109,7 +109,7 @@ final class CoordinatorHost {
         var node = GroupNode(core, snapshotSizeMin: process.world.plan.groupSnapshotBytes)
         var effects: [GroupNode.Effect] = []
         do throws(Fault) {
-            let end = try log.replay(from: .zero, of: GroupsTopic.name, damagedIndex: { _ in }) {
+            let end = try log.forEachRecord(from: .zero, of: GroupsTopic.name) {
                 record throws(Fault) in try node.replay(record)
             }
             node.finishReplay(

@@ -118,10 +118,12 @@ final class ShardThread {
         waker.set(after: process.wakeTime()) { [self] in turn() }
     }
 
-    private func order(_ run: @escaping (ReplicaHost) -> Void) { order(when: { _ in true }, run) }
+    private func order(_ run: @escaping (ReplicaHost) -> Void) {
+        order(when: { _ in true }, run: run)
+    }
 
     private func order(
-        when isDue: @escaping (ReplicaHost) -> Bool, _ run: @escaping (ReplicaHost) -> Void
+        when isDue: @escaping (ReplicaHost) -> Bool, run: @escaping (ReplicaHost) -> Void
     ) {
         submit { [self] host in
             backlog.append((isDue, run))
@@ -149,12 +151,16 @@ final class ShardThread {
         case .open: preconditionFailure("an opening blocks its caller")
         case .release(let groups, _):
             releasing.formUnion(groups)
-            order(when: { !$0.node.isSyncing && $0.mayDiscard() }) { [self] host in
+            order {
+                !$0.node.isSyncing && $0.mayDiscard()
+            } run: { [self] host in
                 for group in groups { release(group, from: host) }
             }
         case .remove(let folders):
-            order(when: { $0.mayDiscard() }) { [self] _ in
-                for folder in folders {
+            order {
+                $0.mayDiscard()
+            } run: { [self] host in
+                for folder in folders where !host.keepsReleased {
                     process.after(3 * process.diskTime()) { [self] in remove(folder) }
                 }
             }
@@ -169,7 +175,9 @@ final class ShardThread {
         revivals.removeAll { $0.group == group }
         guard let callers = host.node.replica(of: group)?.callers else { return }
         process.trace("releases \(callers.spec.name)")
-        if let folder = callers.spec.folder { world.replicas.noteRelease(of: folder, at: process) }
+        if let folder = callers.spec.folder, !host.keepsReleased {
+            world.replicas.noteRelease(of: folder, at: process)
+        }
         host.remove(group, forgetting: true)
         records[group] = nil
         callers.abandon()
@@ -384,7 +392,7 @@ final class ShardThread {
                 turn()
             } while round != nil && process.isAlive
         }
-        for replica in host.node.sortedReplicas {
+        for replica in host.node.sortedReplicas where process.isAlive {
             host.remove(replica.group, forgetting: false)
             // A full disk may refuse it; the next start recovers the log.
             try? replica.close()

@@ -51,11 +51,11 @@ final class Producer {
         let running = world.running
         guard !running.isEmpty else { return }
         let asked = random.pick(running)
-        guard let id else { return askForID(at: asked) }
         // Only a deletion ends the retries.
         if let topic = pending?.group.topic, world.history.state.topic(id: topic) == nil {
-            pending = nil
+            (id, pending) = (nil, nil)
         }
+        guard let id else { return askForID(at: asked) }
         guard let view = asked.control.node?.view, let batch = pending ?? makeBatch(view.state)
         else {
             return resume(after: 100)

@@ -4,8 +4,7 @@ internal import ClusterCore
 internal import SimulatedDisk
 internal import SimulationCore
 
-/// Causes the faults of machines and of the network. Each ends by itself, with the run's faults at the
-/// latest.
+/// Causes the faults of machines and of the network; none outlasts the run's time of faults.
 struct Chaos {
     let world: World
     var random: SplitMix64

@@ -4,7 +4,7 @@ internal import ControlCore
 internal import Replication
 internal import SimulationCore
 
-/// The connections between servers. Each delivers in order, and loses what is in flight when it breaks.
+/// The connections between servers, which deliver in order and lose what is in flight when they break.
 final class PeerNetwork {
     /// A connection between two processes; each end learns of its loss at its own time.
     final class Connection {

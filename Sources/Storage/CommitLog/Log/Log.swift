@@ -238,9 +238,11 @@ public final class Log {
     }
 
     /// The entry with the last record below the log start offset, which was committed when that
-    /// offset was set.
+    /// offset was set; with ``LogSettings/startsAtCommittedRecord``, that of the record there.
     private func lastIndexBelowLogStart() throws(LogError) -> LogIndex {
-        let offset = Offset(min(logStartOffset, nextOffset).rawValue - 1)
+        let includesFirst = settings.startsAtCommittedRecord && logStartOffset > .zero
+        let end = logStartOffset.rawValue + (includesFirst ? 1 : 0)
+        let offset = Offset(min(end, nextOffset.rawValue) - 1)
         let snapshot = snapshot
         guard offset >= snapshot.segment(0).baseOffset else { return .zero }
         let segment = snapshot.segment(snapshot.segmentNumber(of: offset))

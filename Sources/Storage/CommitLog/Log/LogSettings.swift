@@ -21,6 +21,8 @@ public struct LogSettings: Sendable, Equatable {
     /// The log then stays writable, and its owner handles ``Log/damagedEntries`` from the start.
     /// Otherwise, as without replicas, a damaged log accepts no records.
     public var isMended = false
+    /// Whether the log start offset moves only to a committed record, never to the end of the log.
+    package var startsAtCommittedRecord = false
     /// The size at which a new segment begins, in bytes: 1 KiB to 2 GiB.
     ///
     /// A larger batch gets a segment of its own.
