@@ -66,9 +66,8 @@ struct CompactionTests {
 
     private func hasSnapshot(_ broker: Broker) throws -> Bool {
         var replay = ClusterReplay(growthMin: Self.growthMin)
-        _ = try broker.metadata.snapshot().replay(
-            from: .zero, of: "metadata", damagedIndex: { _ in }
-        ) {
+        let (log, ignore) = (try broker.metadata.snapshot(), { (_: Offset) in })
+        _ = try log.replay(from: .zero, of: "metadata", damagedIndex: ignore) {
             record throws(Fault) in
             _ = try replay.apply(
                 key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
