@@ -108,7 +108,7 @@ struct AuditTests {
     @Test("each administrative act has a line with the rule that allows it")
     func acts() async throws {
         try await Self.run { broker, scope, _ in
-            for _ in 0..<2 { _ = try scope.broker(for: .alterConfigs, onTopic: "orders") }
+            for _ in 0..<2 { _ = try scope.admin(ofTopic: "orders", for: .alterConfigs) }
             let lines = try await Self.lines(of: broker, 2)
             #expect(lines.allSatisfy { $0["outcome"] as? String == "allowed" })
             let rule = "ALLOW alice ALTER_CONFIGS on TOPIC or* from *"

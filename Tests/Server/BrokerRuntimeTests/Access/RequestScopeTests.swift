@@ -84,8 +84,8 @@ struct RequestScopeTests {
             Self.enforce(
                 [AccessRule(.allow, "alice", .create, on: .cluster, cluster)], version: 1,
                 at: broker)
-            #expect(code { _ = try scope.broker(for: .create, onTopic: "new") } == nil)
-            #expect(code { _ = try scope.broker(for: .delete, onTopic: "new") } == .accessDenied)
+            #expect(code { _ = try scope.admin(ofTopic: "new", for: .create) } == nil)
+            #expect(code { _ = try scope.admin(ofTopic: "new", for: .delete) } == .accessDenied)
         }
     }
 
