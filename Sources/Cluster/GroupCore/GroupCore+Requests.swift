@@ -148,6 +148,10 @@ extension GroupCore {
             let committed = Set(gone)
             gone += turn.partitionsUnderWay(in: id) { $0.topicID == topicID }
                 .filter { !committed.contains($0) }
+            // A pending commit for a new topic with the same name replaces the offset, and a deletion
+            // behind it in the log would remove that commit.
+            let replaced = Set(turn.partitionsUnderWay(in: id) { $0.topicID != topicID })
+            gone.removeAll(where: replaced.contains)
             guard !gone.isEmpty else { continue }
             turn.append(gone.map { .offset(group: id, $0, nil) }, .topicDeletion(topicID))
             // Delete them at once: a new topic with the same name must start without offsets.

@@ -26,6 +26,8 @@ final class ControlContext {
     var outputs: [ControlOutput] = []
     /// The fault for all changes until a restart.
     var failure: Fault?
+    /// The term of the last event at the start; the view knows no term before the first election.
+    var termAtStart = Term.zero
 
     private var waits: [Wait] = []
     private var ticketCount: UInt64 = 0

@@ -87,6 +87,14 @@ package final class ControlNode {
         Admission(context, proposals).register(in: &handlers)
 
         if let failure = metadata.apply(snapshot).failure { throw failure }
+        if snapshot.highWatermark > snapshot.logStartOffset {
+            do throws(LogError) {
+                let last = Offset(snapshot.highWatermark.rawValue - 1)
+                context.termAtStart = try snapshot.term(at: last) ?? .zero
+            } catch {
+                throw Fault(error, of: "the metadata log")
+            }
+        }
         gate.follow()
         peers.connect()
         try reconciler.start()

@@ -18,7 +18,7 @@ struct ReplicaAssignment {
         state = context.state
         identity = context.settings.identity
         hasPeers = context.settings.layout.hasPeers
-        metadataTerm = context.view.leader(of: .metadata)?.term.rawValue ?? 0
+        metadataTerm = (context.view.leader(of: .metadata)?.term ?? context.termAtStart).rawValue
     }
 
     /// The replica that belongs on this server, or is still needed here.
