@@ -111,8 +111,13 @@ package final class MajorityRecovery {
 
     // MARK: Remaining servers
 
+    /// Includes the voters and connected servers that this one's state lacks, since it may be behind.
     private func remaining(without lost: Set<UInt32>) -> [UInt32] {
-        (context.view.others.filter { !lost.contains($0) } + [context.own]).sorted()
+        let view = context.view
+        let newer = (view.controllers + view.connections).filter {
+            $0 > view.state.lastServer && !peers.lost.contains($0)
+        }
+        return Set(view.others + newer).subtracting(lost).union([view.own]).sorted()
     }
 
     /// Asks all servers but the lost ones for their replicas.
@@ -121,12 +126,18 @@ package final class MajorityRecovery {
     private func remains(
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Remains>
     ) throws(Fault) {
-        let silent = context.view.servers.filter { !lost.contains($0.number) && !$0.isConnected }
+        let view = context.view
+        guard !view.controllers.isEmpty else {
+            throw Fault(
+                .unreachable, "server \(view.own) has not received the cluster's state yet",
+                hint: "Ask another server.")
+        }
+        let silent = remaining(without: lost).filter { !view.isConnected($0) }.map { number in
+            "server \(number)" + (view.state.server(number).map { " (\($0.name))" } ?? "")
+        }
         guard silent.isEmpty else {
             throw Fault(
-                .invalidArgument,
-                "\(silent.map { "server \($0.number) (\($0.name))" }.joined(separator: ", ")) "
-                    + "is down as well",
+                .invalidArgument, "\(silent.joined(separator: ", ")) is down as well",
                 hint: "Start it, or name it too if it is lost for good.")
         }
         var remains: Remains = [:]
