@@ -236,7 +236,7 @@ let package = Package(
             [
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
-                "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
+                "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
             ]),
         module(
             "Server/Admin",

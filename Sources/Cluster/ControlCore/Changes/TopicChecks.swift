@@ -22,7 +22,7 @@ struct TopicChecks {
             guard added > 0, added > most - load.replicaCount else { continue }
             throw Fault(
                 .invalidPartitionCount,
-                "\(name) would add \(added) replicas to server \(load.number), which has room for "
+                "\(name) would add \(added) replicas to server \(load.number), which has room for at most "
                     + "\(max(0, most - load.replicaCount)): its limit of open files allows \(most) in all",
                 hint:
                     "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
