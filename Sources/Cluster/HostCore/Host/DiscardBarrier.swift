@@ -15,6 +15,8 @@ struct DiscardBarrier {
     private var needed: LogIndex?
     /// The length of the journal once it had a record of that entry.
     private var recordCount: UInt64?
+    /// Whether the last wait has ended without the record, because the disk is full.
+    private(set) var wasForced = false
 
     /// Returns whether the wait is over, and the next call begins another; otherwise asks for the record.
     mutating func isPassed(at node: ReplicaNode) -> Bool {
@@ -31,12 +33,14 @@ struct DiscardBarrier {
 
     private mutating func isDurable(at node: ReplicaNode) -> Bool {
         let journal = node.journal
+        wasForced = false
         guard let metadata = Self.metadata(at: node) else { return true }
         let commit = needed ?? metadata.raft.commit
         needed = commit
         guard journal.record(of: .metadata)?.commit ?? .zero >= commit else {
             // On a full disk, the removal of folders may be the only way to make room.
-            return !node.recordCommit(commit, of: metadata)
+            wasForced = !node.recordCommit(commit, of: metadata)
+            return wasForced
         }
         let count = recordCount ?? journal.count
         recordCount = count

@@ -56,7 +56,9 @@ package final class ReplicaHost {
 
     /// Removes a replica; if `forgetting`, also its term and vote.
     package func remove(_ group: GroupID, forgetting: Bool) {
-        node.remove(group, forgetting: forgetting && !keepsReleased)
+        // By a vote that stays, a replica that is opened again finds that its records are gone.
+        let keepsVote = keepsReleased || barrier?.wasForced == true
+        node.remove(group, forgetting: forgetting && !keepsVote)
         names[group] = nil
         steward.remove(group)
         endDeparture(of: group)

@@ -20,7 +20,8 @@ extension GuardedBroker {
         of partition: Partition, for metadata: Metadata
     ) throws(RPCError) -> ServerDescription? {
         guard !partition.isLeading, !isAlone else { return nil }
-        if metadata.callRoute == nil, let leader = leader(of: partition),
+        // The client may reach a leader that this server does not, and gets its address.
+        if metadata.callRoute == nil, let leader = leader(of: partition), leader.isConnected,
             leader.number != serverNumber, !leader.grpcAddress.isEmpty
         {
             return leader
@@ -56,8 +57,8 @@ extension GuardedBroker {
         }
     }
 
-    /// A server of the cluster, if it can be reached.
+    /// A server of the cluster, if this one or another one reaches it.
     func server(_ number: UInt32?) -> ServerDescription? {
-        servers.first { $0.number == number && $0.isConnected }
+        servers.first { $0.number == number && $0.isReachable }
     }
 }
