@@ -36,7 +36,7 @@ package final class DefaultsChanges {
                 hint: "Change topics.default.* there, and restart the server.")
         }
         let changes = TopicSettingDefinition.normalized(changes)
-        try gate.require(changes)
+        try gate.check(changes)
         let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
         // Validates names and values, which also bounds their size.

@@ -13,6 +13,8 @@ package final class ProducerIDs {
     private let context: ControlContext
     private let proposals: Proposals
     private var reserved: Range<Int64> = 0..<0
+    /// The callers that wait for the block that is being reserved.
+    private var waiting: [Completion<Int64>] = []
 
     init(_ context: ControlContext, _ proposals: Proposals) {
         self.context = context
@@ -22,16 +24,22 @@ package final class ProducerIDs {
     package func allocate(then completion: @escaping Completion<Int64>) {
         if let failure = context.failure { return completion(.failure(failure)) }
         if let id = reserved.popFirst() { return completion(.success(id)) }
-        proposals.submit { [self] _ in
-            // An earlier proposal may have reserved ids meanwhile.
-            reserved.isEmpty ? [.server(.takeProducerIDs(context.own, count: Self.blockSize))] : []
+        waiting.append(completion)
+        guard waiting.count == 1 else { return }
+        proposals.submit { [context] _ in
+            [.server(.takeProducerIDs(context.own, count: Self.blockSize))]
         } then: { [self] result in
-            completion(
-                result.flatMap { outcomes in
-                    if case .producerIDs(let ids)? = outcomes.first { reserved = ids }
-                    return reserved.popFirst().map { .success($0) }
-                        ?? .failure(Fault(.unexpectedAnswer, "the controller sent no producer ids"))
-                })
+            let callers = waiting
+            waiting = []
+            do throws(Fault) {
+                guard case .producerIDs(let ids)? = try result.get().first, !ids.isEmpty else {
+                    throw Fault(.unexpectedAnswer, "the controller sent no producer ids")
+                }
+                reserved = ids
+                for caller in callers { allocate(then: caller) }
+            } catch {
+                for caller in callers { caller(.failure(error)) }
+            }
         }
     }
 }

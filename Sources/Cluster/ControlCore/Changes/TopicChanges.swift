@@ -37,7 +37,7 @@ package final class TopicChanges {
         try ClusterState.Topic.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkLimits(of: overrides)
-        try gate.require(overrides, validateOnly: validateOnly)
+        try gate.check(overrides)
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
             try state.checkIsNew(name)
             let id = TopicID(high: context.random.next(), low: context.random.next())
@@ -116,7 +116,7 @@ package final class TopicChanges {
         // Servers of every release parse the plain form.
         let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)
-        try gate.require(changes, validateOnly: validateOnly)
+        try gate.check(changes)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             var topic = try changeable(name)
             let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
@@ -162,8 +162,9 @@ package final class TopicChanges {
         _ decide: @escaping (ClusterState) throws(Fault) -> (ClusterState.Topic, TopicChange?)
     ) {
         var expected: ClusterState.Topic?
-        proposals.submit { state throws(Fault) in
+        proposals.submit { [gate] state throws(Fault) in
             let (topic, change) = try decide(state)
+            if !validateOnly { try gate.mark(for: topic.overrides) }
             expected = topic
             return validateOnly ? [] : change.map { [.topic($0)] } ?? []
         } then: { [context] result in

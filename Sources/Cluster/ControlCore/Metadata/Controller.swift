@@ -156,7 +156,7 @@ final class Controller {
             state.clusterID == nil
             || context.settings.layout.hasPeers
                 && state.featureLevel >= ClusterState.compactingLevel
-        guard metadata.isControlling, isReadable, context.failure == nil else { return }
+        guard metadata.isControlling, isReadable, metadata.refusal == nil else { return }
         metadata.deleteBeforeSnapshot()
         if metadata.wantsSnapshot { metadata.appendSnapshot() }
     }

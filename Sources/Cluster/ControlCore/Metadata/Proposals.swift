@@ -34,6 +34,11 @@ package final class Proposals {
 
     /// Milliseconds that a proposal waits for a controller, and then retries.
     static let patience: Int64 = 10_000
+    /// Milliseconds after its deadline at which a queued proposal is dropped: its caller has given up,
+    /// and names may mean other things by then.
+    private static let queueTime: Int64 = 20_000
+    /// Milliseconds in which a controller with a full disk hands over, if it can.
+    private static let handOverTime: Int64 = 3000
     /// The first and the longest pause before a retry, unless the controller changes, in milliseconds.
     private static let pauses: ClosedRange<Int64> = 25...400
     /// The size of the events of one proposal up to which they share a batch, in bytes.
@@ -109,6 +114,12 @@ package final class Proposals {
     /// Decides the next proposal, if none is under way; returns whether there was one.
     func beginNext() -> Bool {
         guard !isBusy, let proposal = queue.popFirst() else { return false }
+        guard context.now.milliseconds <= proposal.deadline + Self.queueTime else {
+            let fault = Fault(
+                .deadlineExceeded, "the change has waited too long behind earlier ones")
+            proposal.completion(.failure(fault))
+            return true
+        }
         // The controller may have been lost while the proposal was queued.
         guard hasController || metadata.refusal != nil else {
             enqueue(proposal)
@@ -166,7 +177,7 @@ package final class Proposals {
                 insist(
                     changes.dropFirst(outcomes.count), after: earlier + outcomes, until: deadline,
                     then: completion)
-            case .failure(let fault) where fault.isPassing && context.now.milliseconds < deadline:
+            case .failure(let fault) where mayRetry(after: fault, until: deadline):
                 context.wait(atMost: pause) { [self] in
                     hasController
                         && route != (context.view.leader(of: .metadata), metadata.appendsHere)
@@ -177,6 +188,15 @@ package final class Proposals {
                 }
             case .failure(let fault): completion(.failure(fault))
             }
+        }
+    }
+
+    private func mayRetry(after fault: Fault, until deadline: Int64) -> Bool {
+        let left = deadline - context.now.milliseconds
+        switch fault.code {
+        case .notLeader, .unreachable, .deadlineExceeded: return left > 0
+        case .diskFull: return !metadata.appendsHere && left > Self.patience - Self.handOverTime
+        default: return false
         }
     }
 
@@ -207,7 +227,7 @@ package final class Proposals {
         context.call(controller, ChangeCall(request: change.request, event: change.event)) {
             response = $0.mapError { fault in
                 // The controller's own troubles say nothing about this server, and it hands over.
-                guard [.diskFull, .storageFailed, .shuttingDown].contains(fault.code) else {
+                guard [.storageFailed, .shuttingDown].contains(fault.code) else {
                     return fault
                 }
                 return Fault(
@@ -286,7 +306,7 @@ package final class Proposals {
         handlers.add(ChangeCall.self) { [self] call, caller, completion throws(Fault) in
             // Only the controller commits changes for others, so no two servers wait for each other.
             // It has applied the start that the caller's data may lack.
-            guard metadata.appendsHere else {
+            guard metadata.isControlling || metadata.refusal != nil && metadata.appendsHere else {
                 throw Fault(.notLeader, "server \(context.own) is not the controller")
             }
             if let fault = metadata.refusal ?? caller.dismissal() { throw fault }
@@ -295,7 +315,14 @@ package final class Proposals {
             }
         }
         handlers.add(CommittedCall.self) { [context] _, _, completion in
-            context.commit(MetadataCommand.confirm, then: completion)
+            var outcome: Result<Offset, Fault>?
+            context.commit(MetadataCommand.confirm) { outcome = $0 }
+            // A call of this server to itself has no other timeout.
+            context.wait(atMost: Self.patience) {
+                outcome != nil
+            } then: { _ in
+                completion(outcome ?? .failure(Self.noController))
+            }
         }
         handlers.add(FollowCall.self) { [context, metadata] call, _, completion in
             metadata.reach(
@@ -303,16 +330,6 @@ package final class Proposals {
                 then: step(of: completion) {
                     context.ask(.flush) { completion($0.map { _ in NoContent() }) }
                 })
-        }
-    }
-}
-
-extension Fault {
-    /// Whether a change may succeed a moment later.
-    fileprivate var isPassing: Bool {
-        switch code {
-        case .notLeader, .unreachable, .deadlineExceeded: true
-        default: false
         }
     }
 }

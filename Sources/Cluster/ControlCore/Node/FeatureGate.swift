@@ -40,11 +40,15 @@ final class FeatureGate {
         }
     }
 
-    /// Throws if a setting needs a higher level, and marks the directory with that of the settings.
-    func require(_ settings: [TopicOverride], validateOnly: Bool = false) throws(Fault) {
+    /// Throws if a setting needs a higher level.
+    func check(_ settings: [TopicOverride]) throws(Fault) {
         try TopicSettingDefinition.check(settings, featureLevel: level)
-        let levels = settings.compactMap { TopicSettingDefinition.named($0.name)?.featureLevel }
-        if !validateOnly { try mark(levels.max() ?? 0) }
+    }
+
+    /// Marks the directory with the level that settings need.
+    func mark(for settings: [TopicOverride]) throws(Fault) {
+        try mark(
+            settings.compactMap { TopicSettingDefinition.named($0.name)?.featureLevel }.max() ?? 0)
     }
 
     /// Marks the directory before a format is used; a standalone server does so only then.

@@ -18,7 +18,9 @@ struct ReplicaAssignment {
         state = context.state
         identity = context.settings.identity
         hasPeers = context.settings.layout.hasPeers
-        metadataTerm = (context.view.leader(of: .metadata)?.term ?? context.termAtStart).rawValue
+        let term = context.view.leader(of: .metadata)?.term ?? context.termAtStart
+        // A log that was reopened after a shortage has had more elections than there were starts.
+        metadataTerm = max(term, context.deletedTerm).rawValue
     }
 
     /// The replica that belongs on this server, or is still needed here.

@@ -111,6 +111,8 @@ final class ReplicaReconciler {
             release(
                 entry.folders.compactMap(\.self),
                 because: Fault(.topicNotFound, "the topic \(topic.name) was deleted"))
+            let terms = groups.compactMap { context.view.leader(of: $0)?.term }
+            context.deletedTerm = terms.reduce(context.deletedTerm, max)
             context.publish(.forget(groups))
         }
     }

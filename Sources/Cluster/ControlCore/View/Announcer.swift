@@ -5,8 +5,8 @@ internal import HostCore
 internal import Records
 internal import Replication
 
-/// Passes on what a server observes: its leaderships, room and clock to the other servers, and their
-/// connections and clocks to its replicas.
+/// Passes on what a server observes: its leaderships, room and clock to the other servers, and the
+/// servers that may lead to its replicas.
 ///
 /// Leaders tell all servers of their groups, since these may have no replica of them.
 final class Announcer {
@@ -24,11 +24,7 @@ final class Announcer {
     /// Passes a change on, before the view has it.
     func announce(_ change: ViewChange) {
         switch change {
-        case .connected(let server):
-            greet(server)
-            context.command(.peerFound(server))
-        case .disconnected(let server): context.command(.peerLost(server))
-        case .note(.clock(let wall), let server): context.command(.peerClock(wall, of: server))
+        case .connected(let server): greet(server)
         case .report(let report): announce(report)
         default: break
         }

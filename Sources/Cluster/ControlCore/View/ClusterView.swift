@@ -32,6 +32,19 @@ package enum ViewChange: Sendable {
     case lost(Set<UInt32>)
 }
 
+extension ViewChange {
+    /// The command that the owner gives the replicas at once: the control thread may be opening others,
+    /// and an election must not wait for that.
+    package var hostCommand: HostCommand? {
+        switch self {
+        case .connected(let server): .peerFound(server)
+        case .disconnected(let server): .peerLost(server)
+        case .note(.clock(let wall), let server): .peerClock(wall, of: server)
+        default: nil
+        }
+    }
+}
+
 /// A server's knowledge of its cluster: the committed state, its connections, the leaders of groups.
 package struct ClusterView: Sendable {
     /// A leader that was heard of.

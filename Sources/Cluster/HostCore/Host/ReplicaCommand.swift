@@ -38,6 +38,14 @@ package enum HostCommand: Sendable {
     /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
     case applyRetention([ExpiredRecords])
     case setCopyRate(bytesPerSecond: Int)
+
+    /// Whether the command may pass earlier ones that wait for the disk.
+    package var isUrgent: Bool {
+        switch self {
+        case .peerFound, .peerLost, .peerClock: true
+        case .setGoal, .setLeaderPolicy, .refuse, .applyRetention, .setCopyRate: false
+        }
+    }
 }
 
 /// A request to a ``ReplicaHost`` that has a response.

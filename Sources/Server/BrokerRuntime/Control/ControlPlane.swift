@@ -15,6 +15,8 @@ final class ControlPlane: Sendable {
         /// The metadata log has new records, or another leader.
         case metadataChanged
         case stop
+
+        var isMetadataChange: Bool { if case .metadataChanged = self { true } else { false } }
     }
 
     let queue = BlockingQueue<Command>()

@@ -62,11 +62,18 @@ final class ControlThread: @unchecked Sendable {
         var isStopping = false
         while !isStopping {
             let idle = node.idleMilliseconds - (clock.monotonic() - node.now.milliseconds)
-            let commands = queue.takeAll(waiting: Int(max(0, min(idle, 1000))))
-            for case .metadataChanged in commands { isWatching = false }
+            var commands = queue.takeAll(waiting: Int(max(0, min(idle, 1000))))
+            if commands.contains(where: \.isMetadataChange) { isWatching = false }
             node.now = clock.time
             // A turn of its own, so that the network knows the latest servers when it judges callers.
-            if follow() { endTurn(runningTimers: false) }
+            if follow() {
+                endTurn(runningTimers: false)
+                // Opening replicas takes time, and no wait may end before the inputs of that time.
+                let later = queue.takeAll(waiting: 0)
+                commands += later
+                if later.contains(where: \.isMetadataChange) { queue.push(.metadataChanged) }
+                node.now = clock.time
+            }
             for command in commands {
                 switch command {
                 case .input(let input): node.receive(input)

@@ -21,7 +21,7 @@ extension Broker {
     /// Takes a one-way message of another server; unknown kinds are from newer releases.
     public func receive(kind: UInt16, payload: [UInt8], from server: UInt32) {
         guard let note = PeerNote(kind: kind, payload: payload) else { return }
-        view.observe([.note(note, from: server)])
+        observe(.note(note, from: server))
     }
 
     /// Answers a call of another server.
@@ -35,10 +35,15 @@ extension Broker {
     }
 
     /// A server can be reached: tells it what this one leads.
-    public func connected(to server: UInt32) { view.observe([.connected(server)]) }
+    public func connected(to server: UInt32) { observe(.connected(server)) }
 
     /// The connection to a server has closed, as it does when its process ends.
-    public func disconnected(from server: UInt32) { view.observe([.disconnected(server)]) }
+    public func disconnected(from server: UInt32) { observe(.disconnected(server)) }
+
+    private func observe(_ change: ViewChange) {
+        view.observe([change])
+        if let command = change.hostCommand { replicas.perform(.host(command)) }
+    }
 
     /// Notes that a server was refused because it runs on an old copy of its data directory.
     public func noteOldCopy(of server: UInt32) { view.observe([.oldCopy(server)]) }
@@ -82,8 +87,16 @@ extension Broker {
     /// they would ask the others too early, and wait a second before they ask again.
     public func handOver(within limit: Duration) async {
         let milliseconds = Int64(min(limit, .seconds(86_400)) / .milliseconds(1))
-        // After a failure the others elect leaders when this server is gone.
-        try? await control.request { $0.leaders.handOver(within: milliseconds, then: $1) }
+        // After a failure or the limit, the others elect leaders when this server is gone. The limit
+        // holds even while the control thread opens replicas.
+        await withTaskGroup { [control] group in
+            group.addTask {
+                try? await control.request { $0.leaders.handOver(within: milliseconds, then: $1) }
+            }
+            group.addTask { try? await Task.sleep(for: limit) }
+            await group.next()
+            group.cancelAll()
+        }
     }
 
     /// Asks for the admission of a store.

@@ -178,8 +178,12 @@ struct LogThread {
             job.apply(to: &self)
             carryOutBacklog()
         case .order(let order):
-            // Metrics do not wait for a slow disk.
-            if case .request(.listLeaderships, _) = order { return carryOut(order) }
+            // Metrics and elections do not wait for a slow disk.
+            switch order {
+            case .request(.listLeaderships, _), .request(.handOver, _): return carryOut(order)
+            case .host(let command) where command.isUrgent: return carryOut(order)
+            default: break
+            }
             backlog.append(order)
             carryOutBacklog()
         }

@@ -46,7 +46,11 @@ final class ControlThread {
 
     // MARK: Inputs
 
-    func receive(_ input: ControlInput) { submit { $0.receive(input) } }
+    func receive(_ input: ControlInput) {
+        submit { $0.receive(input) }
+        guard case .observed(let change) = input, let command = change.hostCommand else { return }
+        process.shard.perform(.host(command))
+    }
 
     /// Takes a new snapshot of the metadata log.
     func publish(_ snapshot: LogSnapshot) {

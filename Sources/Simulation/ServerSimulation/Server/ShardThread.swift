@@ -166,6 +166,7 @@ final class ShardThread {
             }
         case .configure(let groups, let settings):
             order { [self] host in for group in groups { configure(group, settings, at: host) } }
+        case .host(let command) where command.isUrgent: submit { $0.perform(command) }
         case .host(let command): order { $0.perform(command) }
         }
     }
