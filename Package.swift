@@ -229,7 +229,8 @@ let package = Package(
             "Server/Coordinators",
             [
                 "PartitionRuntime", "Coordination", "HostCore", "GroupCore", "ClusterCore",
-                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", deque, logging,
+                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", deque,
+                logging,
             ]),
         module(
             "Server/BrokerRuntime",
@@ -289,7 +290,7 @@ let package = Package(
             "Client/CordwoodClient",
             [
                 "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", "Bytes",
-                grpcCore, grpcTransport, grpcProtobuf, deque, logging, lifecycle,
+                grpcCore, grpcTransport, grpcProtobuf, nioCore, deque, logging, lifecycle,
             ]),
         module(
             "Client/CordwoodTesting",

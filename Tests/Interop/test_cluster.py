@@ -190,7 +190,7 @@ def test_groups_go_on_while_any_server_is_dead(cluster):
 
 
 @contextlib.contextmanager
-def development_cluster(binary, directory):
+def development_cluster(binary, directory, levels=("warning",)):
     """Runs `cordwood dev --servers 3`, and gives what it says of its servers."""
     settings = {f"listen.{name}.address": "127.0.0.1:0" for name in ("grpc", "kafka", "peers")}
     with open(directory / "said", "w+b") as said:
@@ -208,7 +208,7 @@ def development_cluster(binary, directory):
             # Other tests may have the old ports by now, and a busy machine delays gossip: servers warn
             # of both.
             said = (directory / "said").read_text().splitlines()
-            assert [line for line in said if json.loads(line)["level"] != "warning"] == []
+            assert [line for line in said if json.loads(line)["level"] not in levels] == []
         finally:
             process.kill()
             process.wait()
@@ -222,21 +222,48 @@ def development_cluster(binary, directory):
                 assert probe.connect_ex((host, int(port))) != 0, f"{protocol} still listens"
 
 
-def test_a_development_cluster_gives_back_its_records_and_leaves_nothing_behind(binary, tmp_path):
-    def run(address, *arguments, data=b""):
-        result = subprocess.run(
-            [binary, *arguments], input=data, capture_output=True, timeout=SECONDS,
-            env={**environment({}), "CORDWOOD_SERVER": address, "NO_COLOR": "1"})
-        assert result.returncode == 0, result.stderr.decode()
-        return result.stdout
+CONSUME = ("consume", "orders", "--from", "start")
 
+
+def run(binary, address, *arguments, data=b""):
+    """Runs a command against a server, and gives its output."""
+    result = subprocess.run(
+        [binary, *arguments], input=data, capture_output=True, timeout=SECONDS,
+        env={**environment({}), "CORDWOOD_SERVER": address, "NO_COLOR": "1"})
+    assert result.returncode == 0, result.stderr.decode()
+    return result.stdout
+
+
+def test_a_development_cluster_gives_back_its_records_and_leaves_nothing_behind(binary, tmp_path):
     with development_cluster(binary, tmp_path) as servers:
         assert [server["name"] for server in servers] == ["dev-1", "dev-2", "dev-3"]
         for number, server in enumerate(servers):
-            run(server["address"], "produce", "orders", data=b"%d\n" % number)
-        assert run(servers[2]["address"], "consume", "orders", "--from", "start") == b"0\n1\n2\n"
+            run(binary, server["address"], "produce", "orders", data=b"%d\n" % number)
+        assert run(binary, servers[2]["address"], *CONSUME) == b"0\n1\n2\n"
     with development_cluster(binary, tmp_path) as servers:
-        assert run(servers[0]["address"], "consume", "orders", "--from", "start") == b"0\n1\n2\n"
+        assert run(binary, servers[0]["address"], *CONSUME) == b"0\n1\n2\n"
+
+
+@pytest.mark.parametrize("removed", ["dev-1", "dev-3"])
+def test_a_server_that_is_removed_from_a_development_cluster_stops_alone(binary, tmp_path, removed):
+    def is_closed(address):
+        host, port = address.split(":")
+        with socket.socket() as probe:
+            return probe.connect_ex((host, int(port))) != 0
+
+    # The removed server logs why it stops.
+    with development_cluster(binary, tmp_path, levels=("warning", "critical")) as servers:
+        addresses = {server["name"]: server["address"] for server in servers}
+        run(binary, addresses["dev-2"], "produce", "orders", data=b"0\n")
+        run(binary, addresses["dev-2"], "cluster", "drain", removed, "--wait")
+        run(binary, addresses["dev-2"], "cluster", "remove", removed, "--yes")
+        gone = addresses.pop(removed)
+        eventually(lambda: is_closed(gone), SECONDS)
+        run(binary, addresses["dev-2"], "produce", "orders", data=b"1\n")
+    with development_cluster(binary, tmp_path, levels=("warning", "critical")) as servers:
+        assert [server["name"] for server in servers] == list(addresses)
+        for server in servers:
+            assert run(binary, server["address"], *CONSUME) == b"0\n1\n"
 
 
 class GuideCluster:

@@ -88,8 +88,11 @@ struct DevCommand: Verb {
         let format = output
         try await NodeProcess.runCluster(all, like: settings, in: session) { nodes in
             let ready = ClusterReadyMessage(
-                servers: zip(nodes, all).map { node, settings in
-                    .init(
+                servers: all.compactMap { settings in
+                    guard let node = nodes.first(where: { $0.name == settings.nodeID }) else {
+                        return nil
+                    }
+                    return .init(
                         name: settings.nodeID, address: node.grpcAddress, kafka: node.kafkaAddress,
                         gossip: node.gossipAddress, peers: node.peersAddress,
                         admin: node.adminAddress,

@@ -28,6 +28,7 @@ final class ServerConnection: Sendable {
     let book: Log_V1_Log.Client<Transport>
     private let client: GRPCClient<Transport>
     private let tlsFailure = TLSFailure()
+    private let attempts = ConnectAttempts()
 
     /// The largest message in either direction, in bytes: above any batch that a server accepts.
     private static let messageBytesMax = 128 << 20
@@ -45,10 +46,8 @@ final class ServerConnection: Sendable {
         do {
             var config = Self.transportConfig()
             let tls = address.socket == nil ? tls : nil
-            if let tls {
-                config.channelDebuggingCallbacks.onCreateTCPConnection = tls.connector(
-                    to: address.hostName, report: tlsFailure.note)
-            }
+            config.channelDebuggingCallbacks.onCreateTCPConnection = attempts.tracking(
+                tls?.connector(to: address.hostName, report: tlsFailure.note))
             let transport = try Transport(
                 target: address.target, transportSecurity: tls == nil ? .plaintext : .customSecure,
                 config: config)
@@ -78,7 +77,10 @@ final class ServerConnection: Sendable {
     }
 
     /// Rejects new calls, and ends ``run()`` once the calls in progress are done.
-    func close() { client.beginGracefulShutdown() }
+    func close() {
+        client.beginGracefulShutdown()
+        attempts.abandon()
+    }
 
     /// Returns whether a server of a cluster answers at this address within a time.
     func probe(within limit: Duration) async -> Bool {

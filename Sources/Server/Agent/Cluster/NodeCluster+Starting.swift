@@ -6,15 +6,23 @@ internal import Logging
 internal import Telemetry
 
 extension NodeCluster {
-    /// Starts the servers of a cluster in this process.
+    /// Starts the servers of a cluster in this process, except those that know of their removal.
     ///
     /// - Parameter settings: The settings of each server. The first one founds the cluster, and the
     ///   others get its address as a seed.
     static func start(
         _ settings: [Settings], fileSystem: any FileSystem, logger: Logger, output: LogOutput? = nil
     ) async throws(Fault) -> [Node] {
-        let founder = try await start(settings[0], fileSystem, logger, output)
-        let results = await withTaskGroup(of: (Int, Result<Node, Fault>).self) { group in
+        guard let founder = try await start(settings[0], fileSystem, logger, output) else {
+            guard settings.count > 1 else {
+                throw Fault(
+                    .dataDirectoryUnusable, "all of these servers were removed from the cluster",
+                    hint: "Start with an empty data directory.")
+            }
+            return try await start(
+                Array(settings.dropFirst()), fileSystem: fileSystem, logger: logger, output: output)
+        }
+        let results = await withTaskGroup(of: (Int, Result<Node?, Fault>).self) { group in
             for place in settings.indices.dropFirst() {
                 var settings = settings[place]
                 if let seed = founder.gossipAddress { settings.gossip.seeds.append(seed) }
@@ -28,7 +36,7 @@ extension NodeCluster {
                     }
                 }
             }
-            var results: [(Int, Result<Node, Fault>)] = []
+            var results: [(Int, Result<Node?, Fault>)] = []
             for await result in group {
                 results.append(result)
                 // The others would wait for a cluster that does not come to be.
@@ -40,7 +48,7 @@ extension NodeCluster {
         var failure: Fault?
         for (_, result) in results.sorted(by: { $0.0 < $1.0 }) {
             switch result {
-            case .success(let node): nodes.append(node)
+            case .success(let node): if let node { nodes.append(node) }
             // The first error is the cause; others come from the cancellation.
             case .failure(let fault) where failure == nil || failure?.code == .cancelled:
                 failure = fault
@@ -56,12 +64,18 @@ extension NodeCluster {
         throw failure
     }
 
+    /// Starts one server; `nil` if the cluster has removed it.
     private static func start(
         _ settings: Settings, _ fileSystem: any FileSystem, _ logger: Logger, _ output: LogOutput?
-    ) async throws(Fault) -> Node {
+    ) async throws(Fault) -> Node? {
         var logger = logger
         logger[metadataKey: "name"] = "\(settings.nodeID)"
-        return try await Node.start(
-            settings: settings, fileSystem: fileSystem, logger: logger, output: output)
+        do throws(Fault) {
+            return try await Node.start(
+                settings: settings, fileSystem: fileSystem, logger: logger, output: output)
+        } catch  where PeerGate.isDismissal(error) {
+            logger.warning("the server does not start", metadata: ["reason": "\(error.message)"])
+            return nil
+        }
     }
 }

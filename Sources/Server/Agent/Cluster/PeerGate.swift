@@ -140,6 +140,9 @@ final class PeerGate: PeerNetworkDelegate {
                 + "the old one until nothing in it is missed.")
     }
 
+    /// Whether a server has stopped because its cluster refuses it.
+    static func isDismissal(_ fault: Fault) -> Bool { fault == dismissal(because: fault.message) }
+
     func dismissed(_ reason: String) {
         let fault = Self.dismissal(because: reason)
         let (stop, broker) = state.withLock { state in

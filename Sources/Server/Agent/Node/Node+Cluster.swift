@@ -47,7 +47,7 @@ extension Node {
                     return fail(error)
                 }
                 do throws(Fault) {
-                    try await waitForServers(foundingServers)
+                    try await waitForServers(foundingServers, orTopic: settings.bookTopic)
                     try await createBookTopic(settings)
                 } catch  where isAskedToStop {
                     // The next start creates it.
@@ -71,9 +71,11 @@ extension Node {
         }
     }
 
-    /// Waits until a number of servers of the cluster are connected.
-    private func waitForServers(_ count: Int) async throws(Fault) {
-        while broker.servers.count(where: \.isConnected) < count {
+    /// Waits until a number of servers of the cluster are connected, or a topic exists.
+    private func waitForServers(_ count: Int, orTopic topic: String) async throws(Fault) {
+        while broker.servers.count(where: \.isConnected) < count,
+            !broker.topics.contains(where: { $0.name == topic })
+        {
             do {
                 // Only while a cluster is founded, which takes a second.
                 try await Task.sleep(for: .milliseconds(20))
@@ -81,6 +83,11 @@ extension Node {
                 throw Fault(.cancelled, "the server is stopping")
             }
         }
+    }
+
+    /// Whether one of some servers of this server's cluster knows that it was removed.
+    func isRemoved(accordingTo nodes: [Node]) -> Bool {
+        nodes.contains { $0.broker.clusterState.hasRemoved(broker.serverNumber) }
     }
 
     /// Whether this server reaches a number of servers, and all partitions of a topic have leaders.

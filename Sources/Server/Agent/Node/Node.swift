@@ -26,6 +26,8 @@ public final class Node: Service, Sendable {
     typealias Transport = HTTP2ServerTransport.Custom<GRPCListener>
     typealias Server = GRPCServer<Transport>
 
+    /// The server's name, from `node.id`.
+    public let name: String
     /// The address that gRPC listens on, with the bound port.
     public let grpcAddress: ListenAddress
     /// The address for Kafka clients, with the bound port; `nil` if they are not served.
@@ -277,6 +279,7 @@ public final class Node: Service, Sendable {
         clusterID = parts.clusterID
         servers = parts.servers
         broker = parts.broker
+        name = parts.settings.nodeID
         traces = parts.traces
         kafka = listeners.kafka
         admin = listeners.admin

@@ -44,11 +44,12 @@ public enum NodeRunner {
 
     /// Runs the servers of a cluster as ``run(settings:fileSystem:logger:reload:onReady:)`` runs one.
     ///
-    /// They stop together, also if one of them ends by itself.
+    /// They stop together, also if one of them ends by itself. Only a server that was removed from
+    /// the cluster stops alone.
     ///
     /// - Parameters:
     ///   - settings: The settings of each server; the first one founds the cluster.
-    ///   - onReady: Called once, when topics can be created and written.
+    ///   - onReady: Called once with the members, when topics can be created and written.
     ///   - onStop: Called when a signal stops the servers.
     public static func runCluster(
         _ settings: [Settings], fileSystem: any FileSystem, logger: Logger,
@@ -63,13 +64,18 @@ public enum NodeRunner {
             },
             onReady: { nodes in
                 let topic = settings[0].bookTopic
-                while !nodes.allSatisfy({ $0.isReady(with: nodes.count, leading: topic) }) {
-                    if nodes.contains(where: \.isAskedToStop) { return }
+                var members = nodes
+                while !members.allSatisfy({ $0.isReady(with: members.count, leading: topic) }) {
+                    for node in members where node.isRemoved(accordingTo: nodes) {
+                        node.stop()
+                        members.removeAll { $0 === node }
+                    }
+                    if members.contains(where: \.isAskedToStop) { return }
                     // Only at the start of a development cluster. A cancelled wait ends with the
                     // nodes.
                     try? await Task.sleep(for: .milliseconds(10))
                 }
-                onReady(nodes)
+                onReady(members)
             })
     }
 
@@ -109,8 +115,13 @@ public enum NodeRunner {
             try await withThrowingTaskGroup { group in
                 for node in nodes {
                     group.addTask {
-                        defer { for other in nodes { other.stop() } }
-                        try await node.run()
+                        var stopsAlone: Bool {
+                            node.isRemoved(accordingTo: nodes.filter { $0 !== node })
+                        }
+                        defer { if !stopsAlone { for other in nodes { other.stop() } } }
+                        do { try await node.run() } catch  where stopsAlone {
+                            // The node has logged why it stops.
+                        }
                     }
                 }
                 try await group.waitForAll()
