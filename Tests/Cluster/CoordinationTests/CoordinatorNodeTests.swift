@@ -120,4 +120,11 @@ struct CoordinatorNodeTests {
         }
         #expect(GroupTime(now, clocks: clocks).wallTime == Timestamp(milliseconds: 9_000_000))
     }
+
+    @Test("no offset expires before the clocks of the other servers are known")
+    func unknownClocks() {
+        let now = NodeTime(wall: Timestamp(milliseconds: 9_000_000), milliseconds: 0)
+        #expect(!GroupTime(now, clocks: nil).countsAge)
+        #expect(GroupTime(now, clocks: PeerClocks()).countsAge)
+    }
 }

@@ -129,9 +129,10 @@ extension TopicSource {
             topics: { hasTopic() ? [logs] : [] }, topic: { _ in logs },
             partition: { (_, _) throws(Fault) in throw elsewhere },
             find: { (_, _) throws(Fault) in throw elsewhere },
-            backlog: { (_, _) throws(Fault) in throw elsewhere }, describe: { _ in [] }, hasLeader: { _ in true },
+            backlog: { (_, _) throws(Fault) in throw elsewhere }, describe: { _ in [] },
+            hasLeader: { _ in true },
             catchUp: catchUp,
-            clocks: { PeerClocks() },
+            clocks: { _ in PeerClocks() },
             groupsLedBy: { $0 == 2 ? [GroupID(topic: logs.topicID, partition: 0)] : [] },
             remotePositions: remotePositions)
     }

@@ -32,6 +32,7 @@ final class RetentionGate {
             isWaiting = false
             switch result {
             case .success:
+                guard context.view.knownClocks(at: context.now.milliseconds) != nil else { return }
                 context.command(.applyRetention(expired))
                 if failureCount >= Self.patience { context.log(.notice, "retention has resumed") }
                 failureCount = 0

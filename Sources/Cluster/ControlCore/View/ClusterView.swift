@@ -94,6 +94,14 @@ package struct ClusterView: Sendable {
         start = now
     }
 
+    /// The clocks of the other servers; `nil` while a server that has just started waits for the first.
+    ///
+    /// The only voter of a group leads before it is connected, and a machine may boot with a wrong
+    /// clock. Nothing is deleted by age until this returns a value.
+    package func knownClocks(at now: Int64) -> PeerClocks? {
+        clocks.isEmpty && state.servers.count > 1 && now - start < PeerClocks.ageMax ? nil : clocks
+    }
+
     // MARK: Changes
 
     package mutating func apply(_ change: ViewChange, at now: Int64) {

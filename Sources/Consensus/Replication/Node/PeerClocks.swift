@@ -18,12 +18,15 @@ public struct PeerClocks: Sendable {
     /// Milliseconds by which the clock may differ from the median.
     public static let differenceMax: Int64 = 60_000
     /// Milliseconds after which a reading no longer counts: the node is gone, or silent.
-    private static let ageMax: Int64 = 60_000
+    package static let ageMax: Int64 = 60_000
 
     private var readings: [UInt64: Reading] = [:]
 
     /// No readings.
     public init() {}
+
+    /// Whether no node has told its clock yet.
+    package var isEmpty: Bool { readings.isEmpty }
 
     /// Notes the wall clock of a node, which it has just told.
     public mutating func note(_ wall: Timestamp, of node: UInt64, at now: NodeTime) {

@@ -49,7 +49,10 @@ struct GroupThread {
         coordinator.closeQueue()
     }
 
-    private var now: GroupTime { GroupTime(clock.time, clocks: coordinator.topics.clocks()) }
+    private var now: GroupTime {
+        let time = clock.time
+        return GroupTime(time, clocks: coordinator.topics.clocks(time.milliseconds))
+    }
 
     private func waitMilliseconds() -> Int {
         guard let deadline = node.nextDeadline else { return Int(Self.waitMax) }

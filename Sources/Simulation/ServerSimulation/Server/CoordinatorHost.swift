@@ -42,7 +42,9 @@ final class CoordinatorHost {
 
     private var folder: String { process.directory.path + "/groups" }
     private var time: GroupTime {
-        GroupTime(process.time, clocks: process.control.node?.view.clocks ?? PeerClocks())
+        let time = process.time
+        return GroupTime(
+            time, clocks: process.control.node?.view.knownClocks(at: time.milliseconds))
     }
 
     /// The log with the offsets of a consumer group.

@@ -181,6 +181,10 @@ final class ClusterOperator {
                     node.servers.remove(server.number, then: done)
                 }
             } else if isDead {
+                // As the guide says: if the name cannot be taken over, a server with another one joins.
+                let isReplaceable =
+                    (try? state.checkReplaceable(server.number, without: dead)) != nil
+                if world.isCalm, !isReplaceable, isDue("join", every: 60_000) { join(&random) }
                 if isDue("drain", every: 1000) { setMode(.draining, of: server.number, &random) }
             } else if server.mode != .open, world.isCalm {
                 setMode(.open, of: server.number, &random)
