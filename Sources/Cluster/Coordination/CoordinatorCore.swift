@@ -37,6 +37,9 @@ package protocol CoordinatorCore: Sendable {
 
     /// The ids of the topics that the facts refer to, ascending.
     var topicIDs: [UInt128] { get }
+
+    /// Those of them that the server did not know at the end of the replay.
+    var unknownTopics: Set<UInt128> { get set }
 }
 
 /// An input of a ``CoordinatorCore``.

@@ -95,6 +95,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         phase = .serving
         // A crash may have hidden the deletion of a topic from the coordinator.
         let unknown = core.topicIDs.filter { !hasTopic($0) }
+        core.unknownTopics = Set(unknown)
         if !unknown.isEmpty { effects.append(.confirmDeleted(topics: unknown)) }
     }
 

@@ -65,11 +65,25 @@ extension GroupCore {
     }
 
     private mutating func commit(_ request: OffsetCommit, _ id: RequestID) {
-        if let error = refusalOfNew(request) {
+        if let error = refusalOfOutdated(request) ?? refusalOfNew(request) {
             return turn.answer(id, GroupRequest.offsetCommit(request).refused(error))
         }
         change(request.groupID) { $0.commit(id, request, &$1) }
         if request.retention != nil { scheduleRetentionCheck() }
+    }
+
+    /// Refuses a commit that may be for the deleted predecessor of the topic whose offset it replaces.
+    ///
+    /// A server that lacks metadata takes a name for the earlier topic. The client retries until the
+    /// server has caught up, or has deleted the offset that is in the way.
+    private func refusalOfOutdated(_ request: OffsetCommit) -> GroupError? {
+        guard !unknownTopics.isEmpty, let group = groups[request.groupID] else { return nil }
+        let isInDoubt = request.entries.contains { entry in
+            let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
+            guard let stored = group.offsets[partition]?.topicID else { return false }
+            return stored != entry.topicID && unknownTopics.contains(stored)
+        }
+        return isInDoubt ? .coordinatorNotAvailable : nil
     }
 
     /// Creates a missing group for a commit from outside; returns an error if that is refused.

@@ -54,6 +54,8 @@ public struct GroupCore: Sendable {
     var deadlines = BinaryHeap<Deadline>()
     /// Pending deletions of groups, by request.
     var deletions: [RequestID: Deletion] = [:]
+    /// The topics with replayed offsets that the server did not know then: deleted ones, or new ones.
+    public var unknownTopics: Set<UInt128> = []
     /// Whether all records were replayed.
     var isServing = false
     /// The time of the next check for expired offsets; `nil` if none can expire.

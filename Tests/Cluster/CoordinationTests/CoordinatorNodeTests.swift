@@ -94,6 +94,21 @@ struct CoordinatorNodeTests {
         #expect(Owner(GroupCore(seed: 3), log: owner.log).node.core.topicIDs == [1])
     }
 
+    @Test("does not replace the offset of an unknown topic with one of another topic of its name")
+    func outdatedMetadata() throws {
+        var owner = Owner(GroupCore(seed: 2), log: try ownerWithOffsets().log, topics: [1, 3])
+        let entry = OffsetCommit.Entry(topic: "t2", topicID: 3, partition: 0, offset: Offset(9))
+        let commit = GroupRequest.offsetCommit(OffsetCommit(groupID: "readers", entries: [entry]))
+        owner.request(commit)
+        try owner.settle()
+        #expect(owner.node.core.topicIDs == [1, 2])
+        owner.send(.topicDeleted(2))
+        try owner.settle()
+        owner.request(commit)
+        try owner.settle()
+        #expect(owner.node.core.topicIDs == [1, 3])
+    }
+
     @Test("lets offsets expire only by a clock that agrees with those of the other servers")
     func expiry() throws {
         var settings = GroupSettings()

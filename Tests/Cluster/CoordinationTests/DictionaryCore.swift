@@ -14,6 +14,7 @@ struct DictionaryCore: CoordinatorCore {
     private(set) var durable: [String: String] = [:]
     private var pending: [(id: RequestID, fact: Fact, token: AppendToken)] = []
     private var appendCount: UInt64 = 0
+    var unknownTopics: Set<UInt128> = []
     let nextDeadline: Int64? = nil
     let topicIDs: [UInt128] = []
 

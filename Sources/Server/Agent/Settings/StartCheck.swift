@@ -157,7 +157,7 @@ public struct StartCheck: Sendable {
         guard let place else { return EADDRNOTAVAIL }
         return place.withSockAddr { pointer, size in
             let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-            let descriptor = socket(Int32(pointer.pointee.sa_family), type, 0)
+            let descriptor = socket(place.protocol.rawValue, type, 0)
             guard descriptor >= 0 else { return errno }
             defer { close(descriptor) }
             var isOn: Int32 = 1

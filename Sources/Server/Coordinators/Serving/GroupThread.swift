@@ -7,6 +7,7 @@ internal import GroupCore
 internal import Logging
 internal import PartitionRuntime
 internal import Records
+internal import Replication
 internal import Threading
 
 /// The thread that owns a ``Coordination/GroupNode``: passes it inputs and performs its effects.

@@ -162,7 +162,18 @@ final class PartitionReplica {
                         start: .init(arrived: entry.arrived, taken: taken, written: written),
                         traces: entry.traces))
             case .refused(let error):
-                entry.pending.complete(.failure(Fault(error, of: partition.name)))
+                let fault = Fault(error, of: partition.name)
+                guard fault.code == .outOfOrderSequence else {
+                    entry.pending.complete(.failure(fault))
+                    continue
+                }
+                // The gap may be a batch that a newer leader has stored.
+                partition.confirmLeadership { [pending = entry.pending] result in
+                    if case .failure(let doubt) = result {
+                        return pending.complete(.failure(doubt))
+                    }
+                    pending.complete(.failure(fault))
+                }
             }
         }
     }

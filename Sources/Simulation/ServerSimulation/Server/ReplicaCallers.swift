@@ -67,7 +67,7 @@ final class ReplicaCallers {
                     append.completion(.failure(Fault(result.failure ?? .closed, of: spec.name)))
                     continue
                 }
-                keep(append, result.outcomes[place], count: counts[place], at: replica)
+                keep(append, result.outcomes[place], count: counts[place], at: replica, of: node)
             }
         } catch {
             for append in appends { append.completion(.failure(Self.notLeader)) }
@@ -75,7 +75,8 @@ final class ReplicaCallers {
     }
 
     private func keep(
-        _ append: Append, _ outcome: Log.AppendOutcome, count: Int64, at replica: Replica
+        _ append: Append, _ outcome: Log.AppendOutcome, count: Int64, at replica: Replica,
+        of node: ReplicaNode
     ) {
         switch outcome {
         case .appended(let offset), .duplicate(let offset):
@@ -84,7 +85,13 @@ final class ReplicaCallers {
                 isDuplicate: outcome == .duplicate(offset),
                 isRelaxed: replica.syncing != .always || !replica.isSynced)
             unanswered.append((appended, append.completion))
-        case .refused(let error): append.completion(.failure(Fault(error, of: spec.name)))
+        case .refused(let error):
+            let fault = Fault(error, of: spec.name)
+            guard fault.code == .outOfOrderSequence, !replica.isAlone else {
+                return append.completion(.failure(fault))
+            }
+            let read = beginConfirmation { append.completion($0.flatMap { _ in .failure(fault) }) }
+            node.perform(.read(read), of: replica.group)
         }
     }
 

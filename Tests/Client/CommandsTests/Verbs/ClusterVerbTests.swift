@@ -88,7 +88,8 @@ struct ClusterVerbTests {
                 // The cluster may not have recorded yet that the replicas have arrived.
                 try await Task.sleep(for: .milliseconds(50))
             }
-            let reminder = await run(server, "status")
+            // Its partitions are changing their leaders.
+            let reminder = await run(server, "status", "--wait")
             #expect(reminder.status == .success)
             #expect(reminder.captured.output.contains("cordwood cluster maintenance 2 off"))
             let refused = await run(server, "maintenance", "3", "on")
