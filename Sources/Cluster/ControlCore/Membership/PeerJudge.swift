@@ -30,7 +30,8 @@ package struct PeerJudge: Sendable {
         package var address = ""
 
         package init(
-            server: UInt32, store: UInt128, start: StartID, lineage: [StartID] = [], name: String = "",
+            server: UInt32, store: UInt128, start: StartID, lineage: [StartID] = [],
+            name: String = "",
             clusterName: String = "", address: String = ""
         ) {
             (self.server, self.store, self.start, self.lineage) = (server, store, start, lineage)

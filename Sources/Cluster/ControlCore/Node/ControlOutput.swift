@@ -44,7 +44,9 @@ package enum MetadataCommand {
     case rebuildIndex(segment: Offset)
 }
 
-/// An input of a ``ControlNode``. The owner answers each ticket once.
+/// An input of a ``ControlNode``.
+///
+/// The owner answers each ticket once.
 package enum ControlInput: Sendable {
     /// A connection, a note of another server or a report of the replicas; the owner has applied it to
     /// its own copy of the view.

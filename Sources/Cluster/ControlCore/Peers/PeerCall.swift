@@ -34,7 +34,9 @@ package protocol PeerPayload: Sendable {
     func append(to bytes: inout [UInt8])
 }
 
-/// A request to another server. Its type names the kind, the response and the timeout.
+/// A request to another server.
+///
+/// Its type names the kind, the response and the timeout.
 package protocol PeerCall: PeerPayload {
     associatedtype Response: PeerPayload = NoContent
 
