@@ -55,6 +55,7 @@ struct ClusterWait {
                 if !isOutage { session.console.say("waiting: no server answers") }
                 isOutage = true
             }
+            // No event reports progress. A cancellation ends the wait.
             try await Task.sleep(for: Self.pause)
         }
     }

@@ -44,7 +44,7 @@ final class ReplicaLedger {
         default: break
         }
         // A cluster does not know the terms of topics that were deleted before it was founded.
-        if before.clusterID != after.clusterID { (floors, promised) = ([:], [:]) }
+        if before.clusterID != after.clusterID { floors = [:] }
     }
 
     private func noteDeletion(of topic: ClusterState.Topic?) {
