@@ -104,7 +104,7 @@ struct BrokerTests {
                 Issue.record("nine partitions fit where there are files for eight")
             } catch {
                 #expect(error.code == .invalidPartitionCount)
-                #expect(error.message.contains("which has room for at most 5:"))
+                #expect(error.message.contains("which has room for at most 5 more;"))
             }
         }
         _ = try await broker.createTopic("second", partitionCount: 4, settings: [:])

@@ -23,7 +23,7 @@ struct TopicChecks {
             throw Fault(
                 .invalidPartitionCount,
                 "\(name) would add \(added) replicas to server \(load.number), which has room for at most "
-                    + "\(max(0, most - load.replicaCount)): its limit of open files allows \(most) in all",
+                    + "\(max(0, most - load.replicaCount)) more; its limit of open files allows \(most) in all",
                 hint:
                     "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
                     + "restart it.")
