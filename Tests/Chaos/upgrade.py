@@ -69,7 +69,7 @@ def examine(path, directory):
     finally:
         server.kill()
     check = subprocess.run([path, "config", "check"], capture_output=True, timeout=SECONDS,
-                           env=environment({"data_dir": server.data, HOLD: known}))
+                           env=environment({"data_dir": directory / "unused", HOLD: known}))
     return Program(path, known, store(server), check.returncode == 0)
 
 
