@@ -54,6 +54,15 @@ struct PeerClocksTests {
         #expect(clocks.error(at: time(70_000 + Self.hour, 65_701)) == nil)
     }
 
+    @Test("the old reading of a wrong clock does not confirm a later step of the node's own")
+    func oldReading() {
+        var clocks = PeerClocks()
+        clocks.note(Timestamp(milliseconds: 5000), of: 1, at: time(5000, 700))
+        clocks.note(Timestamp(milliseconds: 5000 + Self.hour), of: 2, at: time(5000, 700))
+        #expect(clocks.error(at: time(6000, 1700)) == nil)
+        #expect(clocks.error(at: time(6000 + Self.hour, 1700)) == Self.hour)
+    }
+
     /// A node with several old segments, and the clocks of two others.
     @Test("a leader with a wrong clock removes nothing by age, but by size")
     func retention() throws {
