@@ -41,10 +41,18 @@ struct ReplicaAssignment {
             group: GroupID(topic: topic.id, partition: folder.partition), topic: topic.name,
             content: .partition(folder, applied.settings.values),
             place: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
-        // Clients ignore a leader epoch below the last one of a deleted topic with the same name. On a
-        // standalone server each start raises all terms by one, so the metadata log has the highest.
-        spec.initialTerm = Term(hasPeers ? topic.initialTerm : max(1, metadataTerm) - 1)
+        spec.initialTerm = Term(initialTerm(of: folder, topic))
         return spec
+    }
+
+    /// Clients ignore a leader epoch below the last one of a deleted topic with the same name.
+    ///
+    /// A standalone server records no such epoch. But each of its starts raises all terms by one, so the
+    /// metadata log has the highest; this also covers the partitions that its topics get in a cluster.
+    private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
+        let mayPredateCluster =
+            folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]
+        return max(topic.initialTerm, !hasPeers || mayPredateCluster ? max(1, metadataTerm) - 1 : 0)
     }
 
     private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {

@@ -103,6 +103,11 @@ struct Convergence {
             let marked = try? process.directory.readFeatureLevel()
             try expect(
                 marked == state.featureLevel, "store.id of \(process.name) has another level")
+            for other in processes where other !== process {
+                try expect(
+                    process.peers.isConnected(to: other),
+                    "\(process.name) is not connected to \(other.name)")
+            }
         }
     }
 

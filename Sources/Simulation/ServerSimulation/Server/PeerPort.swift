@@ -48,6 +48,11 @@ final class PeerPort {
         }
     }
 
+    /// Whether a connection is open to this very process, not to an earlier one of its server.
+    func isConnected(to other: ServerProcess) -> Bool {
+        connections[other.number]?.peer(of: process) === other
+    }
+
     func end() { (connections, calls) = ([:], []) }
 
     func send(_ message: NodeMessage) {
