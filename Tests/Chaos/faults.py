@@ -5,6 +5,7 @@ At most one server is away at a time, or all of them are and come back: a majori
 whatever was acknowledged.
 """
 
+import contextlib
 import itertools
 import os
 import random
@@ -12,6 +13,7 @@ import signal
 import time
 import typing
 
+import files
 from load import SECONDS
 from network import CLIENT
 from server import eventually
@@ -246,6 +248,48 @@ def wipe(cluster, fault):
     cluster.replace(host)
 
 
+def idle(cluster, fault):
+    """No packet of a client reaches a server, for long enough that all groups fall quiet."""
+    with without_clients(cluster):
+        time.sleep(fault.seconds)
+
+
+@contextlib.contextmanager
+def without_clients(cluster):
+    cluster.network.cut(*((CLIENT, number) for number in cluster.hosts))
+    try:
+        yield
+    finally:
+        cluster.network.heal()
+
+
+def damage(cluster, fault):
+    """Files of the running server are damaged."""
+    with files.damaging(cluster, fault) as harm:
+        harm.logs(with_metadata=True)
+
+
+def damage_idle(cluster, fault):
+    """The same in a cluster that is idle before, and until it has healed."""
+    with files.damaging(cluster, fault) as harm, without_clients(cluster):
+        time.sleep(fault.seconds)
+        harm.logs(with_metadata=True)
+        harm.wait_until_repaired()
+
+
+def damage_down(cluster, fault):
+    """Files of partitions are damaged after SIGKILL or SIGTERM."""
+    with files.damaging(cluster, fault) as harm, harm.while_down():
+        harm.logs(with_metadata=False)
+        time.sleep(fault.seconds)
+
+
+def damage_state(cluster, fault):
+    """The server starts with a damaged metadata log or without its votes, and has to rejoin."""
+    with files.damaging(cluster, fault) as harm, harm.while_down():
+        harm.state()
+
+
 # How a fault is done, and how many seconds it lasts.
 KINDS = {
     "kill": (kill, (0, 5)),
@@ -269,7 +313,14 @@ KINDS = {
     "clock": (clock, (1, 2)),
     "members": (members, (0, 0)),
     "wipe": (wipe, (0, 2)),
+    "idle": (idle, (4, 6)),
+    "damage": (damage, (0, 0)),
+    "damage-idle": (damage_idle, (4, 6)),
+    "damage-down": (damage_down, (0, 2)),
+    "damage-state": (damage_state, (0, 0)),
 }
+# The cluster waits 30 s before it lets the server rejoin, so shorter runs leave these out.
+LONG, LONG_MINUTES_MIN = {"damage-state"}, 5
 # These need disks that can be cut, filled or frozen.
 ON_DISKS = {"power", "power-all", "full", "slow", "freeze"}
 

@@ -38,6 +38,8 @@ class Host(Server):
             "listen.kafka.address": f"{host}:9092", "listen.peers.address": f"{host}:8402",
             "gossip.bind": f"{host}:8401", "insecure_allow_plaintext": "true",
             "disk.low": "64MiB", "disk.critical": "32MiB",
+            # Damage that no client reads is found in time after an hour's records too.
+            "disk.scrub": "16MiB",
             # On a busy machine, an election takes seconds.
             "shutdown.grace": "50s",
             # Names the elections.
@@ -90,6 +92,8 @@ class Cluster:
         self.leaving = {}
         # The last failed call at each host, for the report of a failed run.
         self.refusals = {}
+        # The moments at which files were damaged, by the server's name and the log.
+        self.damages = {}
 
     def start(self):
         for number in self.network.hosts:
@@ -172,12 +176,13 @@ class Cluster:
         answer = self.ask("ListServers", clusters.ListServersRequest(), *hosts)
         return [server.name for server in answer.servers] if answer else []
 
-    def ask(self, method, request, *hosts):
+    def ask(self, method, request, *hosts, service="cluster"):
         """The first answer of these servers, or of any, to a call of the cluster's operator."""
         for host in hosts or self.hosts.values():
             try:
                 with grpc.insecure_channel(host.address) as channel:
-                    return getattr(Client(channel).cluster, method)(request, timeout=5)
+                    stub = getattr(Client(channel), service)
+                    return getattr(stub, method)(request, timeout=5)
             except grpc.RpcError as error:
                 self.refusals[host.number] = (
                     time.monotonic(), f"{method}: {error.code().name}: {error.details()}")

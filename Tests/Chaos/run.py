@@ -23,6 +23,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "Interop"), str(HERE.parent / "Powe
 import clocks  # noqa: E402
 import disks  # noqa: E402
 import faults  # noqa: E402
+import files  # noqa: E402
 import network  # noqa: E402
 from calls import Caller  # noqa: E402
 from hosts import Cluster  # noqa: E402
@@ -89,6 +90,8 @@ class Run:
         self.say("all records and changes are compared")
 
     def stop(self):
+        logs = files.all_logs(self.cluster)
+        files.wait_until_equal(self.cluster, dict.fromkeys(logs))
         for host in self.cluster.hosts.values():
             host.process.terminate()
         for host in self.cluster.hosts.values():
@@ -96,6 +99,8 @@ class Run:
             if status != 0:
                 self.violations.append(f"server {host.number} stopped with {status}: {host.last_words()}")
         self.violations += self.cluster.verify()
+        self.violations += files.compare_stopped(self.cluster, logs)
+        self.say(f"the replicas of {len(logs)} logs are compared")
 
     def summary(self):
         table = self.timeline.table(self.workload.writers, self.began, self.end)
@@ -112,7 +117,9 @@ def parse():
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
-    arguments.kinds = arguments.faults.split(",") if arguments.faults else list(faults.KINDS)
+    arguments.kinds = arguments.faults.split(",") if arguments.faults else [
+        kind for kind in faults.KINDS
+        if kind not in faults.LONG or arguments.minutes >= faults.LONG_MINUTES_MIN]
     unknown = set(arguments.kinds) - set(faults.KINDS)
     if unknown:
         parser.error(f"no such fault: {', '.join(sorted(unknown))}")

@@ -29,7 +29,9 @@ class Workload:
 
     def create_topics(self):
         for writer in self.writers:
-            self.cluster.create(writer.topic, PARTITIONS, **{"segment.bytes": str(1 << 20)})
+            # Short runs need closed segments too.
+            self.cluster.create(
+                writer.topic, PARTITIONS, **{"segment.bytes": str(1 << 20), "segment.ms": "20000"})
 
     def start(self):
         for client in self.clients:
