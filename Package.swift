@@ -306,8 +306,8 @@ let package = Package(
             [
                 "CordwoodClient", "Certificates", "KafkaProtocol", "Sasl", "Agent", "Telemetry",
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
-                "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults", "Bytes",
-                arguments, logging,
+                "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
+                "Bytes", arguments, logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 

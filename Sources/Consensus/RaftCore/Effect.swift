@@ -103,6 +103,7 @@ public struct StoredRequest: Sendable, Equatable {
 
     /// The fields of an append that the entries do not determine.
     public struct Envelope: Sendable, Equatable {
+        /// Zero if the entry is too old for the core to know; the shell then reads it from the log.
         public var previousTerm: Term
         public var commit: LogIndex
     }
@@ -163,6 +164,21 @@ public enum Observation: Sendable, Equatable {
     case installedSnapshot(lastIndex: LogIndex)
     case fellQuiet
     case woke
+    /// The leader counts on entries that the log does not have: it is an older copy.
+    case lostEntries
+    /// The replica has stopped as after ``Input/storageFailed``.
+    case halted(HaltReason)
+
+    /// A contradiction that only damaged or replaced files can cause.
+    public enum HaltReason: Sendable, Equatable {
+        case twoLeaders
+        /// The leader has another entry in place of a committed one.
+        case committedConflict
+        /// An entry of the leader has a lower term than the one before it here.
+        case fallingTerm
+        /// A repaired entry changes the members, which the replica has not known since its start.
+        case membersWereUnreadable
+    }
 
     public enum StepDownReason: Sendable, Equatable {
         case higherTerm

@@ -75,18 +75,23 @@ public struct Raft: Sendable {
     var owesAck = false
     /// The last entry acknowledged to the leader.
     var acked = LogIndex.zero
+    /// The last entry that the leader has shown it takes for acknowledged.
+    var claimed = LogIndex.zero
 
     /// Messages held back until the hard state is saved.
     var outbox: [Message] = []
     /// Ticks since the disk last completed a write, while writes are pending.
     var stalledTicks = 0
-    var hasFailed = false
+    /// Whether the replica has stopped, because of its disk or a contradiction.
+    public internal(set) var hasFailed = false
     /// Whether a leader has replied that this replica is not a member.
     var isRemoved = false
     /// Whether entries that were reported durable may be lost.
     var mayHaveLostEntries: Bool
-    var damaged: [RaftStart.DamagedRange]
-    var repairTicks = 0
+    /// Whether the log is a new copy that has not caught up yet.
+    public internal(set) var isRebuilding: Bool
+    let formerMembers: [ReplicaID]
+    var damaged: RepairQueue
     /// The snapshot being installed.
     var installing: Snapshot?
     /// Whether the group is quiet: the replica's clock is stopped.
@@ -118,12 +123,20 @@ public struct Raft: Sendable {
         members = MemberHistory(start)
         state = .follower
         verified = start.startIndex
-        damaged = start.damaged
-        mayHaveLostEntries = start.mayHaveLostEntries
+        damaged = RepairQueue(start.damaged)
+        isRebuilding = start.isRebuilding
+        formerMembers = start.formerMembers
+        mayHaveLostEntries = start.mayHaveLostEntries || start.isRebuilding
         // The log may have been synced before the journal. This replica cast no vote in a term that
         // only the log knows; save that term before sending any message in it.
         if entries.lastTerm > hardState.term {
             hardState = HardState(term: entries.lastTerm, vote: nil)
+            version = 1
+            owesSave = true
+        }
+        // No leader may count on the acknowledgements of lost entries.
+        if mayHaveLostEntries, !isAlone, term < .max {
+            hardState = HardState(term: Term(term.rawValue + 1), vote: nil)
             version = 1
             owesSave = true
         }
@@ -176,7 +189,8 @@ public struct Raft: Sendable {
         return leadership.progress.map {
             FollowerReport(
                 $0, isVoter: configuration.isVoter($0.id),
-                isClose: isClose($0.match, leadingFrom: leadership.firstIndex))
+                isClose: isClose($0.match, leadingFrom: leadership.firstIndex)
+                    && $0.stuckTicks < 4 * settings.electionTicks)
         }
     }
 
@@ -230,16 +244,22 @@ public struct Raft: Sendable {
             storedSent(to: follower, first: first, last: last, term: term, into: &effects)
         case .snapshotInstalled(let snapshot): snapshotInstalled(snapshot, into: &effects)
         case .logStartMoved(let index): logStartMoved(lastGone: index)
-        case .repaired(let first, let last): repaired(first: first, last: last)
+        case .damaged(let first, let last): noteDamage(first: first, last: last, into: &effects)
+        case .repaired(let first, let last): repaired(first: first, last: last, into: &effects)
         case .nodeLost(let node): nodeLost(node, into: &effects)
         case .nodeSilent(let node): nodeLost(node, isSilent: true, into: &effects)
         case .wake: wake(into: &effects)
         }
     }
 
-    /// Fails the requests of local callers after a disk failure; ignores all other inputs.
-    private func refuse(_ input: Input, into effects: inout [Effect]) {
+    /// Fails the requests of local callers after a disk failure, and keeps the group awake.
+    private mutating func refuse(_ input: Input, into effects: inout [Effect]) {
         switch input {
+        case .tick:
+            clock.elapsed += 1
+            guard clock.elapsed >= settings.electionTicks else { return }
+            clock.elapsed = 0
+            wakeOthers(into: &effects)
         case .read(let read): effects.append(.readFailed(read))
         case .changeMembers: effects.append(.changeEnded(.notLeader(leader: nil)))
         case .transfer: effects.append(.transferEnded)
@@ -251,10 +271,11 @@ public struct Raft: Sendable {
         noteStall()
         guard !isQuiet else { return }
         clock.elapsed += 1
+        damaged.tick()
+        requestRepair(into: &effects)
         switch state {
         case .leader: tickLeader(into: &effects)
         case .follower, .preCandidate, .candidate:
-            requestRepair(into: &effects)
             guard clock.elapsed >= clock.timeout else { return }
             if mayCampaign {
                 clock.failedRounds += 1
@@ -269,6 +290,7 @@ public struct Raft: Sendable {
     /// elected.
     private mutating func loseLeader(into effects: inout [Effect]) {
         resetClock()
+        if isRebuilding { wakeOthers(into: &effects) }
         guard leader != nil else { return }
         leader = nil
         reportRole(into: &effects)
@@ -308,6 +330,7 @@ public struct Raft: Sendable {
             verified = max(startIndex, min(commit, lastIndex))
             commitLimit = .zero
             acked = .zero
+            claimed = .zero
             owesAck = false
             outbox = []
         }

@@ -25,13 +25,19 @@ public struct RaftStart: Sendable, Equatable {
     /// Whether the replica may have lost entries that it reported durable
     /// (``RaftSettings/isRelaxed``).
     public var mayHaveLostEntries = false
+    /// Whether the log is a new copy, which replaces one that was lost or damaged.
+    ///
+    /// The replica neither votes nor leads until it has caught up, whichever members its log names.
+    public var isRebuilding = false
+    /// The members that the earlier copy knew, if any.
+    public var formerMembers: [ReplicaID] = []
 
     public init() {}
 
     /// Whether a replica is the only voter by the latest configuration, committed or not.
     public func isOnlyVoter(_ id: ReplicaID) -> Bool {
         let latest = configurations.last?.configuration ?? configuration
-        return latest.voters == [id] && !latest.isJoint
+        return latest.voters == [id] && !latest.isJoint && !isRebuilding
     }
 
     /// A term and its first entry.

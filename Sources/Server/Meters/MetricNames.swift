@@ -72,6 +72,10 @@ extension MetricDefinition {
     public static let failedPartitions = MetricDefinition(
         "cordwood_failed_partitions", .gauge,
         "Partitions that take no records after an error of the disk.")
+    public static let repairs = MetricDefinition(
+        "cordwood_repairs_total", .counter,
+        "Repairs from other replicas that began: of damaged records in place, or of a whole replica.",
+        "kind")
 
     // MARK: Replication
 
@@ -182,7 +186,7 @@ extension MetricDefinition {
             requestDuration, requestErrors, produceDuration, produceStage, syncDuration,
             loginFailures, accessDenied, connections, eventLoopDelay, recordsAppended,
             bytesAppended, recordsRead, bytesRead, logStartOffset, highWatermark, partitionSize,
-            segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions,
+            segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
             servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, diskFree, diskSize,
             diskState,

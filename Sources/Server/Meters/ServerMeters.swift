@@ -48,6 +48,7 @@ public final class ServerMeters: Sendable {
     public let loopDelay: DurationMeter
     private let changes: Counter
     private let denials: Counter
+    private let repairs: (range: Counter, rebuild: Counter)
     private let errors = Mutex<[ErrorKey: Counter]>([:])
 
     private let start = Moment.now
@@ -66,6 +67,12 @@ public final class ServerMeters: Sendable {
         loopDelay = DurationMeter(.eventLoopDelay, [], in: registry)
         changes = Counter(label: MetricDefinition.leadershipChanges.name, factory: registry)
         denials = Counter(label: MetricDefinition.accessDenied.name, factory: registry)
+        // Both exist from the start, so that an alert sees the first repair as an increase.
+        let name = MetricDefinition.repairs.name
+        repairs = (
+            Counter(label: name, dimensions: [("kind", "range")], factory: registry),
+            Counter(label: name, dimensions: [("kind", "rebuild")], factory: registry)
+        )
     }
 
     /// The meter for requests of a kind.
@@ -94,6 +101,11 @@ public final class ServerMeters: Sendable {
 
     /// Counts that this server began to lead a partition.
     public func countLeadership() { changes.increment() }
+
+    /// Counts that a repair began: of damaged records in place, or of a whole replica.
+    package func countRepair(isRebuild: Bool) {
+        (isRebuild ? repairs.rebuild : repairs.range).increment()
+    }
 
     /// Counts a login with a wrong name or password.
     public func countLoginFailure(of service: String) {

@@ -24,6 +24,9 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case maintenance, serverRemoved, placeTakenOver, recovered, recordsLost, metadataLost
     case lostServerReturned, leaderRelayed, linkCutSurvived, allQuiet, offsetsLoaded
     case strangerDismissed, removalTold, copiesRefused
+    case damagedWhileRunning, damagedAfterKill, damagedAfterStop, leaderDamaged, followerDamaged
+    case metadataDamaged, groupLogDamaged, rangeRepaired, replicaRebuilt, metadataRebuilt
+    case storeReplaced, healthProbed
 }
 
 /// The result of a run.

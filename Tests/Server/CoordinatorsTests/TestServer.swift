@@ -52,7 +52,7 @@ struct TestServer {
         settings.diskReserveBytes = 0
         settings.scrubBytesPerSecond = 0
         let replicas = try ReplicaManager(
-            directory: directory, identity: identity, isAlone: true, hasPeers: false,
+            directory: directory, identity: identity, hasPeers: false,
             settings: settings, clock: .system, meters: ServerMeters(), traces: SpanRecorder(),
             logger: Self.logger, hooks: hooks)
         replicas.release()

@@ -33,7 +33,7 @@ struct TestServer {
         change(&settings)
         let directory = try Self.directory(on: fileSystem)
         manager = try ReplicaManager(
-            directory: directory, identity: NodeIdentity(store: directory.storeID), isAlone: true,
+            directory: directory, identity: NodeIdentity(store: directory.storeID),
             hasPeers: false,
             settings: settings, clock: clock, meters: ServerMeters(), traces: SpanRecorder(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, hooks: hooks)

@@ -4,6 +4,7 @@ internal import ClusterCore
 internal import CommitLog
 internal import Disk
 internal import Faults
+internal import HostCore
 internal import PosixDisk
 internal import Replication
 
@@ -17,8 +18,8 @@ struct LogDirectories {
     let isInCluster: Bool
     /// Keeps servers from starting meanwhile; `nil` if there is nothing to lock.
     private let lock: (any FileLock)?
-    /// The durable extents that the node's journal states.
-    private let vouched: [GroupID: DurableExtent]
+    /// The durable extents that the node's journal states, by the names of the logs' folders.
+    private let vouched: [String: DurableExtent]
 
     /// Finds the logs, and locks their data directory.
     init(_ path: String, on disk: PosixFileSystem) throws(Fault) {
@@ -30,7 +31,9 @@ struct LogDirectories {
             // The log of consumer groups exists only after the first group was created.
             paths =
                 [path + "/meta"] + names.filter { $0 == "groups" }.map { "\(path)/\($0)" }
-                + partitions.sorted().map { "\(path)/partitions/\($0)" }
+                + partitions.filter { !DataDirectory.isAside($0) }.sorted().map {
+                    "\(path)/partitions/\($0)"
+                }
         } else {
             paths = [path]
         }
@@ -39,14 +42,12 @@ struct LogDirectories {
         var found: (any FileLock)?
         var metadata: String?
         var isInCluster = false
-        var vouched: [GroupID: DurableExtent] = [:]
+        var vouched: [String: DurableExtent] = [:]
         for owner in owners where try Self.list(owner, disk).contains("store.id") {
             found = try DataLock.take(owner, on: disk)
             metadata = owner + "/meta"
             isInCluster = try Self.list(owner, disk).contains("cluster.id")
-            for record in try Self.journal(of: owner, disk) {
-                vouched[record.group] = record.durable
-            }
+            vouched = try Self.extents(of: owner, disk)
         }
         lock = found
         self.isInCluster = isInCluster
@@ -57,12 +58,27 @@ struct LogDirectories {
     /// The durable extent that the journal states for a log; none for the metadata log.
     func vouched(of path: String) -> DurableExtent {
         let name = path.split(separator: "/").last.map(String.init) ?? path
-        if name == "groups" { return vouched[.consumerGroups] ?? .none }
-        let parts = name.split(separator: "-")
-        guard parts.count == 2, let id = TopicID(text: String(parts[0])),
-            let number = UInt32(parts[1])
-        else { return .none }
-        return vouched[GroupID(high: id.high, low: id.low, partition: number)] ?? .none
+        return vouched[name] ?? .none
+    }
+
+    private static func extents(
+        of owner: String, _ disk: PosixFileSystem
+    ) throws(Fault) -> [String: DurableExtent] {
+        let records = Dictionary(try journal(of: owner, disk).map { ($0.group, $0) }) { $1 }
+        var extents = ["groups": records[.consumerGroups]?.durable ?? .none]
+        let store = DataDirectory.storeID(in: owner, on: disk)
+        let names = Set(
+            try list(owner, disk).contains("partitions") ? list(owner + "/partitions", disk) : [])
+        // The journal describes neither another replica of the partition, nor an unfinished new copy.
+        let rebuilt = Set(names.filter(DataDirectory.isAside).map { $0.prefix { $0 != "." } })
+        for name in names where !rebuilt.contains(name[...]) {
+            guard let folder = ReplicaFolder(name: name), folder.partition <= UInt32.max,
+                let record = records[GroupID(topic: folder.topic, partition: folder.partition)],
+                store.map({ $0.life(assignment: folder.assignment) == record.life }) ?? true
+            else { continue }
+            extents[name] = record.durable
+        }
+        return extents
     }
 
     private static func journal(

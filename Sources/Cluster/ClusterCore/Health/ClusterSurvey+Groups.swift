@@ -102,7 +102,7 @@ extension ClusterSurvey {
 
     private func judgeController(_ controller: Group, _ health: inout ClusterHealth) {
         if controller.leadership == nil || controller.lacksVoter { health.allowsRestart = false }
-        guard controller.leadership == nil else { return }
+        guard controller.leadership == nil else { return judgeVoters(of: controller, &health) }
         let away = numbers.filter { !answers($0) }
         health.problems.append(
             ClusterProblem(
@@ -113,6 +113,18 @@ extension ClusterSurvey {
                         : ": \(Self.list(away)) of \(numbers.count) "
                             + (away.count == 1 ? "does not answer" : "do not answer")),
                 remedy: remedy(forLackOf: away), servers: away))
+    }
+
+    /// The number of servers that get votes when a group has too few.
+    private var openCount: Int { cluster.servers.count { $0.mode == .open } }
+
+    private func judgeVoters(of controller: Group, _ health: inout ClusterHealth) {
+        guard openCount >= 3, controller.voters.count < 3 else { return }
+        health.allowsRestart = false
+        health.problems.append(
+            ClusterProblem(
+                .underReplicated, "the metadata log has fewer than three voters yet",
+                remedy: "Wait: the other servers get their votes once they have caught up."))
     }
 
     private func judgeLeaderless(_ partitions: [Group], _ health: inout ClusterHealth) {
@@ -163,16 +175,18 @@ extension ClusterSurvey {
             let obstacle =
                 report.disk == .full
                 ? "its disk is full" : report.failures.isEmpty ? nil : "replicas on it have failed"
+            health.allowsRestart = false
             var problem = ClusterProblem(
                 .behind,
-                // A replica without a vote is new, or a copy that nothing waits for.
-                isWarning: obstacle == nil && !replicas.contains(where: \.isVoter),
                 "\(name(server)) is catching up with \(names): \(missing) batches are missing",
                 remedy: "Wait, and restart no other server: cordwood cluster status --wait",
                 servers: [server])
             if let obstacle {
                 problem.message = "\(name(server)) cannot catch up with \(names): \(obstacle)"
-                problem.remedy = "Remove the obstacle; the server then catches up by itself."
+                problem.remedy =
+                    report.disk == .full
+                    ? "Remove the obstacle; the server then catches up by itself."
+                    : "Wait for their repair, and restart no other server: cordwood cluster status --wait"
             } else if missing == 0 {
                 problem.message = "\(name(server)) does not answer the leaders of \(names)"
                 problem.remedy =
@@ -190,18 +204,17 @@ extension ClusterSurvey {
             }
         }
         if !unfinished.isEmpty {
-            let isShort = unfinished.contains { $0.complete.count < $0.wanted.voters.count }
-            if isShort { health.allowsRestart = false }
+            health.allowsRestart = false
             health.problems.append(
                 ClusterProblem(
-                    .underReplicated, isWarning: !isShort,
+                    .underReplicated,
                     "\(Self.partitions(unfinished.count)) without all replicas yet: "
                         + Self.list(unfinished.map(\.name)),
                     remedy: "Wait: their leaders copy the records to the new replicas."))
         }
     }
 
-    /// Warns of partitions that one server can stop, although there are enough servers.
+    /// Names the partitions that one server can stop, although there are enough servers.
     func judgeReplicaCounts(_ health: inout ClusterHealth) {
         guard numbers.count >= 3 else { return }
         func names(where isWanted: (ReplicaCount) -> Bool) -> [String] {
@@ -211,20 +224,21 @@ extension ClusterSurvey {
                     .map { "\(topic.name)-\($0)" }
             }
         }
-        func warn(_ names: [String], _ remedy: String) {
+        func report(_ names: [String], isPlanned: Bool, _ remedy: String) {
             guard !names.isEmpty else { return }
+            if !isPlanned { health.allowsRestart = false }
             health.problems.append(
                 ClusterProblem(
-                    .fewReplicas, isWarning: true,
+                    .fewReplicas, isWarning: isPlanned,
                     "\(Self.partitions(names.count)) with fewer than three replicas, which "
                         + "the loss of one server can stop: \(Self.list(names))",
                     remedy: remedy))
         }
-        warn(
-            names { $0 == .auto },
+        report(
+            names { $0 == .auto }, isPlanned: openCount < 3,
             "Wait: they get more as soon as three servers take new replicas.")
-        warn(
-            names { $0 != .auto },
+        report(
+            names { $0 != .auto }, isPlanned: true,
             "Let the cluster choose the number: cordwood topic config TOPIC --set replicas=auto")
     }
 }

@@ -156,16 +156,9 @@ extension ClusterSurvey {
                         + "continues by itself.",
                     servers: [server]))
         }
-        if let failure = report.failures.first {
+        if !report.failures.isEmpty {
             health.allowsRestart = false
-            let names = report.failures.map { name(of: $0) }
-            health.problems.append(
-                ClusterProblem(
-                    .replicasFailed,
-                    "\(name(server)) takes no records of \(Self.list(names)): \(failure.reason)",
-                    remedy: "Restart the server, which recovers the replicas; its log has the "
-                        + "details. If damage remains, replace the server: see docs/durability.md.",
-                    servers: [server]))
+            health.problems.append(RepairReview(of: self).problem(of: server, report.failures))
         }
         if !report.gossipTrouble.isEmpty {
             health.problems.append(
@@ -206,11 +199,6 @@ extension ClusterSurvey {
             ClusterProblem(
                 .plaintext, isWarning: true, "\(name(server)) \(fault)", remedy: remedy,
                 servers: [server]))
-    }
-
-    private func name(of failure: ServerReport.Failure) -> String {
-        let topic = cluster.topics.first { $0.id == failure.topic }?.name ?? failure.topic.text
-        return "\(topic)-\(failure.partition)"
     }
 
     /// The gossip address of another server, if one is known.

@@ -69,11 +69,14 @@ public struct ServerReport: Sendable, Equatable {
         }
     }
 
-    /// A replica on the server that takes no records.
+    /// A replica on the server that has failed or is damaged.
     public struct Failure: Sendable, Equatable {
         public var topic: TopicID
         public var partition: UInt32
         public var reason: String
+
+        /// The end of the ``reason`` of a replica that is not rebuilt any more.
+        package static let keepsFailing = "it was rebuilt three times within an hour"
 
         /// A failure with these values.
         public init(topic: TopicID, partition: UInt32, reason: String) {

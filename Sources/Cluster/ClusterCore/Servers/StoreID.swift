@@ -26,6 +26,16 @@ public struct StoreID: RawRepresentable, Hashable, Comparable, Sendable {
         left.rawValue < right.rawValue
     }
 
+    /// The id of the empty store that replaces this one in its directory, if its own state is damaged.
+    ///
+    /// It follows from this id, so that a crash cannot lose it, and the controller can tell that this
+    /// store will not come back.
+    package var successor: StoreID {
+        // A permutation of all ids, so that successors are as unique as they.
+        let next = rawValue &* 0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645 &+ 0x5851_f42d_4c95_7f2d
+        return StoreID(rawValue: max(1, next ^ next >> 64))
+    }
+
     /// The number that distinguishes successive replicas of a group on one server.
     ///
     /// The first one has the lower half of the store's id, as the only replica of a group always had.

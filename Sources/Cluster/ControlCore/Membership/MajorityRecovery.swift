@@ -100,7 +100,17 @@ package final class MajorityRecovery {
             let groups = context.state.topics.flatMap { topic in
                 topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
             }
-            restore(groups, remains, then: completion)
+            // An empty replica that takes the place of lost ones gets its vote only from here.
+            let unopened = groups.count {
+                remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
+            }
+            let restored = step(of: completion) { (_: Void) throws(Fault) in
+                guard unopened > 0 else { return completion(.success(())) }
+                throw Fault(
+                    .storageFailed,
+                    "\(unopened) new replicas cannot be opened; the servers' logs say why")
+            }
+            restore(groups, remains, then: restored)
         }
         do throws(Fault) {
             try remains(without: lost, isFinal: true, then: surveyed)

@@ -125,7 +125,17 @@ final class Controller {
         if !changes.isEmpty {
             context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])
         }
-        return state.levelRaise + changes.map { .topic($0) }
+        return state.levelRaise + changes.map { .topic($0) } + removeSucceeded(in: state)
+    }
+
+    /// Removes the servers that have set their files aside, once their successors have all replicas.
+    private func removeSucceeded(in state: ClusterState) -> [ClusterEvent] {
+        state.servers.filter { server in
+            server.mode == .draining && !context.view.controllers.contains(server.number)
+                && state.servers.contains { $0.store == server.store.successor }
+                && !state.hasReplicas(on: server.number)
+        }
+        .map { .server(.remove($0.number)) }
     }
 
     private func chooseVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {
@@ -167,6 +177,10 @@ extension ClusterState {
     var levelRaise: [ClusterEvent] {
         let level = min(servers.map { $0.start?.featureLevel ?? 0 }.min() ?? 0, Self.knownLevel)
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []
+    }
+
+    fileprivate func hasReplicas(on server: UInt32) -> Bool {
+        topics.contains { $0.placements.contains { $0.replicas.contains { $0.server == server } } }
     }
 
     /// The placement of a partition's group; `nil` if there is no such partition.

@@ -84,6 +84,7 @@ final class MetadataLog {
             context.log(
                 .error, "changes of the cluster cannot be read; trying again each second",
                 ["error": "\(failure)"])
+            context.command(.check(.metadata))
         } else if failure == nil, readFailure != nil {
             context.log(.notice, "following the cluster's changes again")
         }

@@ -37,6 +37,7 @@ package final class ControlNode {
     private let reconciler: ReplicaReconciler
     private let controller: Controller
     private let retention: RetentionGate
+    private let rebuilds: RebuildGate
     private let announcer: Announcer
     private let relay: LeaderRelay
     private var handlers = PeerHandlers()
@@ -75,6 +76,7 @@ package final class ControlNode {
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals)
         retention = RetentionGate(context, proposals)
+        rebuilds = RebuildGate(context)
         announcer = Announcer(context)
         relay = LeaderRelay(context, metadata)
         nextUpkeep = now.milliseconds
@@ -144,6 +146,7 @@ package final class ControlNode {
         case .controlling(let leadership): metadata.leadership = leadership
         case .settled(let groups): controller.settle(groups)
         case .expired(let records): retention.submit(records)
+        case .unsound(let replicas): rebuilds.submit(replicas)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
         case .leader, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity:

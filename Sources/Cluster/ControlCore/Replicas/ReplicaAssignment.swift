@@ -42,6 +42,10 @@ struct ReplicaAssignment {
             content: .partition(folder, applied.settings.values),
             place: place(of: folder, topic.placements[folder.partition]), hasPeers: hasPeers)
         spec.initialTerm = Term(initialTerm(of: folder, topic))
+        let placement = topic.placements[folder.partition]
+        spec.hasCopies = hasPeers && placement.replicas.count > 1
+        spec.hasOtherVoters =
+            hasPeers && placement.isSettled && placement.wanted.voters != [identity.server]
         return spec
     }
 

@@ -152,7 +152,7 @@ package struct ClusterView: Sendable {
         case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
-        case .elected, .controlling, .settled, .expired, .transferEnded, .failed: break
+        case .elected, .controlling, .settled, .expired, .transferEnded, .unsound, .failed: break
         }
     }
 

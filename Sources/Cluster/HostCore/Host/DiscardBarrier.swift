@@ -25,10 +25,12 @@ struct DiscardBarrier {
         return true
     }
 
-    /// The replica of the metadata log; `nil` after a failure, when nothing becomes durable any more.
+    /// The replica of the metadata log; `nil` while it cannot make the applied events durable.
     static func metadata(at node: ReplicaNode) -> Replica? {
         guard node.journal.failure == nil else { return nil }
-        return node.replica(of: .metadata).flatMap { $0.log.failure == nil ? $0 : nil }
+        return node.replica(of: .metadata).flatMap {
+            $0.log.failure == nil && !$0.raft.isRebuilding ? $0 : nil
+        }
     }
 
     private mutating func isDurable(at node: ReplicaNode) -> Bool {

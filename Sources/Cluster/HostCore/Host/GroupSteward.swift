@@ -141,7 +141,7 @@ final class GroupSteward {
     /// They could hold records that a power cut takes from this one.
     func syncing(of replica: Replica) -> SyncPolicy {
         let isAlone =
-            replica.raft.configuration.members == [replica.id] && replica.raft.membersAreSettled
+            !replica.hasCopies && replica.raft.membersAreSettled
             && goals[replica.group]?.members == nil
         guard let charge = charges[replica.group], isAlone || charge.isRelaxed else {
             return .always

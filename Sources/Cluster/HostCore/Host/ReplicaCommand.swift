@@ -38,11 +38,17 @@ package enum HostCommand: Sendable {
     /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
     case applyRetention([ExpiredRecords])
     case setCopyRate(bytesPerSecond: Int)
+    /// Take replicas of a ``ReplicaReport/unsound(_:)`` out of their groups, which can do without them.
+    case stop([GroupID])
+    /// Copy stopped replicas anew: their groups go on without them.
+    case rebuild([GroupID])
+    /// Check the files of a replica that could not be read.
+    case check(GroupID)
 
     /// Whether the command may pass earlier ones that wait for the disk.
     package var isUrgent: Bool {
         switch self {
-        case .peerFound, .peerLost, .peerClock: true
+        case .peerFound, .peerLost, .peerClock, .stop, .rebuild, .check: true
         case .setGoal, .setLeaderPolicy, .refuse, .applyRetention, .setCopyRate: false
         }
     }
@@ -66,6 +72,8 @@ package enum HostRequest: Sendable {
 package struct HostResponse: Sendable {
     package var replicas: [RemainingReplica] = []
     package var leaderships: [ServerReport.Leadership] = []
+    /// The replicas that are being repaired, or wait for that; with the leaderships.
+    package var failures: [ServerReport.Failure] = []
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
 
@@ -74,6 +82,7 @@ package struct HostResponse: Sendable {
     package mutating func add(_ other: HostResponse) {
         replicas += other.replicas
         leaderships += other.leaderships
+        failures += other.failures
         transfers += other.transfers
     }
 }

@@ -14,6 +14,8 @@ package import Replication
 package final class ReplicaHost {
     /// The replicas, and the loop that runs them.
     package let node: ReplicaNode
+    /// The repairs of the replicas; the owner takes their work after each turn.
+    package let repairs: ReplicaRepairs
     private let steward: GroupSteward
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
@@ -25,6 +27,10 @@ package final class ReplicaHost {
     private var reports: [ReplicaReport] = []
     /// `nil` without a cluster: the only replica of the metadata log commits all of it at a start.
     private var barrier: DiscardBarrier?
+    /// The folders that were not removed while ``keepsReleased`` held.
+    private var kept: [ReplicaFolder] = []
+    /// Whether the voters of the metadata log wait to be reported until its rebuild ends.
+    private var owesMembers = false
 
     /// A host without replicas.
     ///
@@ -32,6 +38,7 @@ package final class ReplicaHost {
     ///   one takes over.
     package init(_ node: ReplicaNode, leaderPause: Int64) {
         self.node = node
+        repairs = ReplicaRepairs(node)
         steward = GroupSteward(node, leaderPause: leaderPause)
     }
 
@@ -44,15 +51,30 @@ package final class ReplicaHost {
         steward.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         noteMembers(of: replica)
         if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
+        repairs.add(replica)
     }
 
     /// Whether the owner may perform its next ``ReplicaCommand/release(_:because:)`` or
     /// ``ReplicaCommand/remove(_:)`` now; otherwise it asks again after each sync.
     package func mayDiscard() -> Bool { barrier?.isPassed(at: node) ?? true }
 
-    /// Whether released replicas keep their votes and folders until the next start, because the events
-    /// that have released them cannot be made durable.
+    /// Whether released replicas keep their votes and folders, because the events that have released
+    /// them cannot be made durable at present.
     package var keepsReleased: Bool { barrier != nil && DiscardBarrier.metadata(at: node) == nil }
+
+    /// Returns the folders that the owner may remove now, and keeps the others for ``takeKept()``.
+    package func filterRemovable(_ folders: [ReplicaFolder]) -> [ReplicaFolder] {
+        guard keepsReleased else { return folders }
+        kept += folders
+        return []
+    }
+
+    /// Removes and returns the folders whose removal the owner should order again.
+    package func takeKept() -> [ReplicaFolder] {
+        guard !kept.isEmpty, !keepsReleased else { return [] }
+        defer { kept = [] }
+        return kept
+    }
 
     /// Removes a replica; if `forgetting`, also its term and vote.
     package func remove(_ group: GroupID, forgetting: Bool) {
@@ -86,6 +108,9 @@ package final class ReplicaHost {
             reports.append(.clocks(node.clocks))
         case .applyRetention(let expired): node.applyRetention(to: expired)
         case .setCopyRate(let rate): node.setCopyRate(rate)
+        case .stop(let groups): repairs.stop(groups)
+        case .rebuild(let groups): repairs.rebuild(groups)
+        case .check(let group): repairs.suspect(group, store: nil)
         }
     }
 
@@ -97,6 +122,7 @@ package final class ReplicaHost {
         case .listLeaderships:
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map(ServerReport.Leadership.init)
+            response.failures = repairs.failures
         case .restore(let orders):
             // Go on after a failure, and report the first one.
             if let failure = orders.compactMap(restore).first { throw failure }
@@ -139,7 +165,10 @@ package final class ReplicaHost {
     /// Takes the next step towards each group's goal; the owner calls this once a second.
     ///
     /// - Returns: The replicas to which something has happened lately.
-    package func tend() -> [Replica] { steward.tend(into: &reports) }
+    package func tend() -> [Replica] {
+        repairs.tend()
+        return steward.tend(into: &reports)
+    }
 
     /// Ends the node's turn, and returns its outputs.
     ///
@@ -155,6 +184,8 @@ package final class ReplicaHost {
 
     /// Removes and returns the reports since the last call.
     package func takeReports() -> [ReplicaReport] {
+        let unsound = repairs.takeUnsound()
+        if !unsound.isEmpty { reports.append(.unsound(unsound)) }
         guard !reports.isEmpty else { return [] }
         defer { reports = [] }
         return reports
@@ -163,7 +194,10 @@ package final class ReplicaHost {
     private func note(_ output: ReplicaNode.Output) {
         switch output {
         case .expired(let records): reports.append(.expired(records))
-        case .changed(let replica): if replica.group == .metadata { noteControl(of: replica) }
+        case .changed(let replica):
+            guard replica.group == .metadata else { return }
+            if owesMembers { noteMembers(of: replica) }
+            noteControl(of: replica)
         case .event(let replica, let event):
             // The replica may have been removed in this turn.
             if node.replica(of: replica.group) === replica { note(event, of: replica) }
@@ -173,6 +207,7 @@ package final class ReplicaHost {
 
     private func note(_ event: ReplicaEvent, of replica: Replica) {
         let group = replica.group
+        repairs.note(event, of: replica)
         switch event {
         case .roleChanged(let report):
             reports.append(.leader(group, server: report.leader?.server, term: report.term))
@@ -191,6 +226,9 @@ package final class ReplicaHost {
 
     private func noteMembers(of replica: Replica) {
         guard replica.group == .metadata else { return }
+        // The new copy passes through the members of earlier times.
+        owesMembers = replica.raft.isRebuilding
+        guard !owesMembers else { return }
         reports.append(.controllers(replica.raft.configuration.voters.map(\.server)))
     }
 

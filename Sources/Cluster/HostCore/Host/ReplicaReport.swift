@@ -27,6 +27,8 @@ package enum ReplicaReport: Sendable {
     case transferEnded(GroupID)
     /// The clocks of the other servers, after one has told its time.
     case clocks(PeerClocks)
+    /// Replicas have to be copied anew; repeated until they are.
+    case unsound([UnsoundReplica])
 
     // The owner of the hosts reports these.
 

@@ -12,10 +12,12 @@ extension LogSnapshot {
     /// - Parameters:
     ///   - name: The log's name in messages.
     ///   - damagedIndex: Gets the base offset of each segment whose index has to be rebuilt.
+    ///   - fault: Makes the fault for a failed read, in place of the usual one.
     /// - Returns: The offset after the last record.
     @discardableResult
     package func replay(
         from start: Offset, of name: String, damagedIndex: (Offset) -> Void,
+        fault: ((LogError) -> Fault)? = nil,
         _ body: (Record) throws(Fault) -> Void
     ) throws(Fault) -> Offset {
         var offset = max(start, logStartOffset)
@@ -24,7 +26,7 @@ extension LogSnapshot {
             do throws(LogError) {
                 result = try read(from: offset, bytesMax: 1 << 20, verifying: true)
             } catch {
-                throw Fault(error, of: name)
+                throw fault?(error) ?? Fault(error, of: name)
             }
             if let segment = result.damagedIndex { damagedIndex(segment) }
             guard !result.batches.isEmpty else { break }

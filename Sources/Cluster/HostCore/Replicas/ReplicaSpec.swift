@@ -51,6 +51,14 @@ package struct ReplicaSpec: Sendable, Equatable {
     /// Whether the topic's durability applies even with other replicas, which only benchmarks want:
     /// a power cut may then lose acknowledged records.
     package var relaxesReplication = false
+    /// Whether the placement has replicas on other servers, and whether these certainly vote.
+    ///
+    /// A damaged log may have lost the entries that say so.
+    package var (hasCopies, hasOtherVoters) = (false, false)
+    /// The members that the replica knew before this process set its files aside; `nil` if it has not.
+    package var formerMembers: [ReplicaID]?
+    /// The most terms of committed entries that the replica starts with; simulations lower it.
+    package var termsMax = TermHistory.termsMax
 
     package init(
         group: GroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
@@ -76,12 +84,14 @@ package struct ReplicaSpec: Sendable, Equatable {
         // The log begins with a snapshot, without which a server would not know its peers after a crash.
         settings.startsAtCommittedRecord = true
         let isFounder = identity.server == ClusterState.founder
-        return ReplicaSpec(
+        var spec = ReplicaSpec(
             group: .metadata, topic: "__cordwood_metadata",
             // "cordmeta" in ASCII.
             content: .own(folder: "meta", logGroup: 0x636f_7264_6d65_7461, settings),
             place: ReplicaPlace(id: identity.replica, voters: isFounder ? [identity.replica] : []),
             hasPeers: hasPeers)
+        spec.hasCopies = !isFounder
+        return spec
     }
 
     /// `topic-number`, for messages.
@@ -107,6 +117,27 @@ package struct ReplicaSpec: Sendable, Equatable {
         topicSettings.map { SyncPolicy($0.durability) } ?? .always
     }
 
+    private func path(in directory: DataDirectory) -> String {
+        switch content {
+        case .partition(let folder, _): directory.path(of: folder)
+        case .own(let folder, _, _): directory.path + "/" + folder
+        }
+    }
+
+    private func aside(in directory: DataDirectory) -> AsideFolder {
+        AsideFolder(of: path(in: directory), on: directory.fileSystem)
+    }
+
+    /// Moves the files of the closed replica away, so that it opens empty and is rebuilt; blocks.
+    package func setAside(in directory: DataDirectory) throws(Fault) {
+        try onDisk { () throws(FileError) in try aside(in: directory).fill() }
+    }
+
+    /// Removes the files that were set aside; blocks.
+    package func removeAside(in directory: DataDirectory) throws(Fault) {
+        try onDisk { () throws(FileError) in try aside(in: directory).remove() }
+    }
+
     /// Opens the replica, and creates the folder of a new partition.
     ///
     /// Blocks while the log is recovered.
@@ -118,41 +149,67 @@ package struct ReplicaSpec: Sendable, Equatable {
     ) throws(Fault) -> Replica {
         // The record of an earlier replica here says nothing about a later one.
         let own = record.flatMap { $0.life == place.id.life ? $0 : nil }
-        let (path, logGroup, log): (String, UInt64, LogSettings)
+        var (settings, logGroup): (ReplicaSettings, UInt64)
         switch content {
-        case .partition(let folder, let settings):
+        case .partition(let folder, let topic):
             // A replica that has voted had a folder: its loss is the loss of records.
             if record == nil || own == nil && folder.assignment > 1 {
                 try make(folder, in: directory)
             }
-            path = directory.path(of: folder)
-            (logGroup, log) = (
-                folder.topic.groupHash(partition: folder.partition), settings.logSettings
-            )
-        case .own(let folder, let hash, let settings):
-            (path, logGroup, log) = (directory.path + "/" + folder, hash, settings)
+            settings = self.settings(of: topic.logSettings)
+            logGroup = folder.topic.groupHash(partition: folder.partition)
+        case .own(_, let hash, let log): (settings, logGroup) = (self.settings(of: log), hash)
         }
+        settings.isRebuilding = try prepareFolder(
+            in: directory, hasVoted: own?.isForgotten == false)
+        if settings.isRebuilding || hasCopies { settings.log.isMended = true }
         do throws(LogError) {
             let replica = try Replica(
-                settings(of: log), directory: path, logGroup: logGroup, on: directory.fileSystem,
-                record: own, now: now, seed: seed)
-            guard folder != nil || !replica.isDamaged else {
-                throw .readOnly(replica.log.recovery.damages)
-            }
+                settings, directory: path(in: directory), logGroup: logGroup,
+                on: directory.fileSystem, record: own, now: now, seed: seed)
+            let isUsable =
+                folder == nil
+                ? !replica.isDamaged && !replica.log.hasDamagedEntries
+                : !(replica.isDamaged && replica.isAlone && hasOtherVoters)
+            guard isUsable else { throw .readOnly(replica.log.recovery.damages) }
             return replica
         } catch {
             throw Fault(error, of: name)
         }
     }
 
-    private func make(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
+    /// Returns whether the replica is being rebuilt; throws if its files are gone otherwise.
+    private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
+        let (aside, path) = (aside(in: directory), path(in: directory))
+        guard try onDisk({ () throws(FileError) in try aside.exists }) else {
+            // The journal may not know of any entry yet.
+            guard hasVoted, hasCopies,
+                try onDisk({ () throws(FileError) in try directory.fileSystem.list(path) }).isEmpty
+            else { return false }
+            throw Fault(.dataLoss, "\(name): all files of the log are missing in \(path)")
+        }
+        // A server must not start with a part of the cluster's history.
+        guard folder != nil || formerMembers != nil else {
+            throw Fault(.dataLoss, "\(name) was damaged, and its new copy is not complete")
+        }
+        try onDisk { () throws(FileError) in try aside.makeLogFolder() }
+        return true
+    }
+
+    private func onDisk<Value>(_ body: () throws(FileError) -> Value) throws(Fault) -> Value {
         do throws(FileError) {
+            return try body()
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    private func make(_ folder: ReplicaFolder, in directory: DataDirectory) throws(Fault) {
+        try onDisk { () throws(FileError) in
             guard try directory.fileSystem.status(of: directory.path(of: folder)) == nil else {
                 return
             }
             try directory.make([folder])
-        } catch {
-            throw Fault(error)
         }
     }
 
@@ -166,6 +223,8 @@ package struct ReplicaSpec: Sendable, Equatable {
             place == ReplicaPlace(only: place.id) || relaxesReplication ? syncingAlone : .always
         settings.leadsFirst = place.voters.first == place.id
         settings.initialTerm = initialTerm
+        settings.formerMembers = formerMembers ?? []
+        settings.termsMax = termsMax
         settings.raft.rotation = group.low &+ UInt64(group.partition)
         // Each server carries out the changes of the cluster as soon as it knows of them.
         settings.raft.announcesCommits = group == .metadata

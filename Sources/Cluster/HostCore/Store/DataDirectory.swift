@@ -3,7 +3,6 @@
 package import ClusterCore
 package import Disk
 package import Faults
-package import Replication
 
 /// A node's data directory.
 ///
@@ -18,6 +17,8 @@ package import Replication
 /// groups/                    the log of consumer groups, created with its first record
 /// partitions/ID-NUMBER/      one log each, by topic id: names never become paths; replicas that came
 ///                            later than their partition have their assignment behind the number
+/// meta.damaged/              the earlier files of a log while it is rebuilt; also in partitions/
+/// damaged-STORE/             the files of an earlier store, whose votes or metadata log were damaged
 /// ```
 package struct DataDirectory: Sendable {
     package let path: String
@@ -52,7 +53,7 @@ package struct DataDirectory: Sendable {
         throw Fault(.dataDirectoryLocked, "another server uses \(path)")
     }
 
-    private static func parent(of path: String) -> String {
+    static func parent(of path: String) -> String {
         let name = path.last == "/" ? path.dropLast() : path[...]
         guard let slash = name.lastIndex(of: "/") else { return "." }
         return slash == name.startIndex ? "/" : String(name[..<slash])
@@ -89,45 +90,15 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Opens the journal of terms and votes.
-    ///
-    /// The damaged journal of a server without a cluster is set aside. That is safe: no other server
-    /// relies on a vote, and the logs hold the latest terms. A member of a cluster does not start
-    /// without its votes, since it might vote twice.
-    ///
-    /// - Parameter setAside: Gets the damage, and the new path of the damaged journal.
-    package func openJournal(
-        isAlone: Bool, setAside: (HardStateError, String) -> Void
-    ) throws(Fault) -> HardStateJournal {
-        do throws(HardStateError) {
-            return try HardStateJournal(directory: path, on: fileSystem)
-        } catch {
-            switch error {
-            case .file(let error): throw Self.unusable(error)
-            case .unsupportedFormat: throw Fault(.unsupportedFormat, "\(error)")
-            case .promiseLost where !isAlone:
-                throw Fault(
-                    .dataDirectoryUnusable,
-                    "the journal of votes is damaged, and other servers may rely on a vote: \(error)",
-                    hint:
-                        "Start this server with an empty data directory; it joins the cluster anew."
-                )
-            case .promiseLost:
-                let name = path + "/" + HardStateJournal.name
-                setAside(error, name + ".damaged")
-                do throws(FileError) {
-                    try fileSystem.rename(name, to: name + ".damaged")
-                    try fileSystem.syncDirectory(path)
-                } catch {
-                    throw Self.unusable(error)
-                }
-            }
-        }
-        do throws(HardStateError) {
-            return try HardStateJournal(directory: path, on: fileSystem)
-        } catch {
-            throw Fault(.dataDirectoryUnusable, "\(error)")
-        }
+    /// Reads the id of the store in a directory; `nil` if it has none that can be read.
+    package static func storeID(in path: String, on fileSystem: any FileSystem) -> StoreID? {
+        (try? LineFile(StoreMark.fileName, in: path, on: fileSystem).read(as: StoreMark.init))?.id
+    }
+
+    /// The same files with the id of their store's successor; changes nothing.
+    init(succeeding directory: DataDirectory) {
+        (path, fileSystem) = (directory.path, directory.fileSystem)
+        storeID = directory.storeID.successor
     }
 
     /// Lists the folders of replicas, and the names of stray files.
@@ -141,14 +112,18 @@ package struct DataDirectory: Sendable {
         var known: [ReplicaFolder] = []
         var strays: [String] = []
         for name in names {
-            if let folder = ReplicaFolder(name: name) {
-                known.append(folder)
+            let own = Self.isAside(name) ? String(name.dropLast(AsideFolder.suffix.count)) : name
+            if let folder = ReplicaFolder(name: own) {
+                if own == name || !names.contains(own) { known.append(folder) }
             } else {
                 strays.append(name)
             }
         }
         return (known, strays)
     }
+
+    /// Whether a folder holds the earlier files of a log that is being rebuilt.
+    package static func isAside(_ name: String) -> Bool { name.hasSuffix(AsideFolder.suffix) }
 
     /// Makes the folders of replicas, durably.
     package func make(_ folders: [ReplicaFolder]) throws(FileError) {
@@ -164,9 +139,9 @@ package struct DataDirectory: Sendable {
     /// Removes all files of a replica; a missing folder is no error.
     package func remove(_ folder: ReplicaFolder) throws(FileError) {
         let folder = path(of: folder)
+        try AsideFolder(of: folder, on: fileSystem).remove()
         guard try fileSystem.status(of: folder) != nil else { return }
-        for name in try fileSystem.list(folder) { try fileSystem.remove(folder + "/" + name) }
-        try fileSystem.removeDirectory(folder)
+        try fileSystem.removeTree(folder)
         try syncPartitions()
     }
 }

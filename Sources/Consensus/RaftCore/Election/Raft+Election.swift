@@ -8,7 +8,8 @@ extension Raft {
     ///
     /// False if it has no vote, may lack entries that it acknowledged, or has a stalled disk.
     var mayCampaign: Bool {
-        guard isNeededAsVoter, !isRemoved, installing == nil, damaged.isEmpty else { return false }
+        guard isNeededAsVoter, !isRemoved, installing == nil else { return false }
+        guard !damaged.preventsLeading else { return false }
         if isStalled && !isAlone { return false }
         if case .leader = state { return false }
         return !abstains
@@ -24,14 +25,18 @@ extension Raft {
     }
 
     /// Whether this replica is the only voter.
-    var isAlone: Bool { configuration.voters == [id] && !configuration.isJoint }
+    ///
+    /// A log that is being rebuilt passes through the members of earlier times.
+    public var isAlone: Bool {
+        configuration.voters == [id] && !configuration.isJoint && !isRebuilding
+    }
 
     /// Whether the replica may have lost entries that it acknowledged, and so must not vote.
     var abstains: Bool { !isAlone && hasLostEntries }
 
     /// Whether the replica may lack entries that it acknowledged, or does not know their terms.
     var hasLostEntries: Bool {
-        mayHaveLostEntries || damaged.contains { !$0.termsAreKnown }
+        mayHaveLostEntries || damaged.hasUnknownTerms
     }
 
     /// Requests pre-votes, or starts the election directly if this replica is the only voter.

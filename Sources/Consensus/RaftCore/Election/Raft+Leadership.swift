@@ -155,8 +155,11 @@ extension Raft {
     }
 
     mutating func storageFailed(into effects: inout [Effect]) {
-        // Fail the pending requests, then send no more messages: nothing can be promised.
+        // Fail the pending requests, then promise nothing more.
+        nameSuccessor(into: &effects)
         becomeFollower(in: term, of: nil, because: .storageFailed, into: &effects)
+        if configuration.members != [id] { wake(into: &effects) }
+        wakeOthers(into: &effects)
         outbox = []
         hasFailed = true
     }

@@ -125,8 +125,8 @@ struct EntryTable: Sendable {
     mutating func removeFirst(upTo index: LogIndex) {
         guard index > startIndex else { return }
         precondition(index <= lastIndex, "entries up to \(index) of \(lastIndex) gone")
-        // An unknown term stays unknown: no source can supply it.
-        startTerm = term(at: index) ?? startTerm
+        // Zero has the shell read the term from the log.
+        startTerm = term(at: index) ?? .zero
         startIndex = index
         let number = termNumber(at: index.next)
         if number >= 0 {

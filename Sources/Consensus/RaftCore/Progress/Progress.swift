@@ -42,6 +42,8 @@ struct Progress: Sendable, Equatable {
     var checkedTick = -1
     /// Consecutive ticks in which the follower was close to the end of the log.
     var closeTicks = 0
+    /// Consecutive ticks in which the follower lacked committed entries and acknowledged none.
+    var stuckTicks = 0
     /// Ticks since a snapshot was sent.
     var snapshotTicks = 0
 
@@ -112,7 +114,7 @@ public struct FollowerReport: Sendable, Equatable {
     public var isActive: Bool
     /// Consecutive ticks in which the follower was close to the end of the log.
     public var closeTicks: Int
-    /// Whether the follower answers and lacks at most the entries that may be in flight.
+    /// Whether the follower answers, advances, and lacks at most the entries that may be in flight.
     public var isInSync: Bool
     public var messagesInFlight: Int
 

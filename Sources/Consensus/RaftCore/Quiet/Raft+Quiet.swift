@@ -15,7 +15,7 @@ extension Raft {
         let isSettled =
             isReady && commit == lastIndex && durableIndex == lastIndex && savedVersion == version
             && leadership.transfer == nil && leadership.reads.isEmpty
-            && leadership.earlyReads.isEmpty && !configuration.isJoint
+            && leadership.earlyReads.isEmpty && !configuration.isJoint && damaged.isEmpty
             && leadership.progress.allSatisfy { $0.match == lastIndex && $0.isActive }
         guard isSettled else { return false }
         sendHeartbeats(quietIndex: lastIndex, into: &effects)

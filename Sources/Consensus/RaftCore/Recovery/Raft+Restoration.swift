@@ -13,7 +13,7 @@ extension Raft {
         Survivor(
             id: id, lastIndex: lastIndex, lastTerm: entries.lastTerm, term: term,
             configuration: configuration, votes: !hasFailed && !hasLostEntries,
-            canLead: !hasFailed && !hasLostEntries && damaged.isEmpty && installing == nil)
+            canLead: !hasFailed && !hasLostEntries && !damaged.preventsLeading && installing == nil)
     }
 
     /// Makes this replica the only voter, and its leader.

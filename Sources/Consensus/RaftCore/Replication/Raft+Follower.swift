@@ -15,22 +15,27 @@ extension Raft {
             // probing.
             return promise(through: commit, into: &effects)
         }
-        if append.previousIndex > startIndex, isDamaged(append.previousIndex),
-            entries.term(at: append.previousIndex) == nil
-        {
-            return
+        guard !hasLost(append.previousIndex, term: append.previousTerm) else {
+            return noteLoss(into: &effects)
         }
-        guard append.previousIndex <= startIndex || matches(append) else {
+        // Committed entries are equal on all replicas, also if their terms are not known here.
+        guard append.previousIndex <= commit || matches(append) else {
             return reject(append, from: leader, into: &effects)
         }
         if min(append.commit, append.lastIndex) > lastIndex { lateIndex = append.lastIndex }
         take(append, into: &effects)
+        guard !hasFailed else { return }
         promise(through: append.lastIndex, into: &effects)
         learnCommit(append.commit, verified: append.lastIndex, into: &effects)
     }
 
     private func matches(_ append: Append) -> Bool {
         entries.term(at: append.previousIndex) == append.previousTerm
+    }
+
+    /// An entry's term; `nil` if it is too old to be known, or was lost with the entry.
+    func knownTerm(at index: LogIndex) -> Term? {
+        damaged.range(with: index)?.termsAreKnown == false ? nil : entries.term(at: index)
     }
 
     private mutating func reject(
@@ -55,15 +60,17 @@ extension Raft {
         var skipped = 0
         var index = append.previousIndex.next
         for info in append.entries {
-            // Entries at or before the start are committed, so they match.
-            guard index <= startIndex || entries.term(at: index) == info.term else { break }
+            let isTrusted = index <= startIndex || (index <= commit && knownTerm(at: index) == nil)
+            guard isTrusted || entries.term(at: index) == info.term else { break }
             skipped += 1
             index = index.next
         }
         guard skipped < append.entries.count else { return }
+        guard index > commit else { return halt(.committedConflict, into: &effects) }
+        guard append.entries[skipped].term >= entries.term(at: index.previous) ?? .zero else {
+            return halt(.fallingTerm, into: &effects)
+        }
         if index <= lastIndex {
-            precondition(
-                index > commit, "entry \(index) is committed, and the leader has another one")
             marks.insert(.conflictTruncated)
             if skipped > 0 { marks.insert(.conflictInsideMessage) }
             cut(from: index, into: &effects)
@@ -101,12 +108,7 @@ extension Raft {
         verified = min(verified, index.previous)
         acked = min(acked, index.previous)
         commitLimit = min(commitLimit, index.previous)
-        damaged = damaged.compactMap { range in
-            guard range.first < index else { return nil }
-            var kept = range
-            kept.last = min(range.last, index.previous)
-            return kept
-        }
+        damaged.keep(from: startIndex.next, through: index.previous)
         guard members.truncate(from: index) else { return }
         marks.insert(.configurationTakenBack)
         effects.append(.membersChanged(configuration))
@@ -148,18 +150,20 @@ extension Raft {
         commit = index
         effects.append(.commit(index))
         trimTail()
-        if mayHaveLostEntries, entries.term(at: commit) == term {
-            // The log again holds all entries that earlier leaders have committed.
-            mayHaveLostEntries = false
-            marks.insert(.caughtUpAfterLoss)
-        }
+        endLoss()
     }
 
     mutating func receive(
         _ heartbeat: Heartbeat, from leader: ReplicaID, into effects: inout [Effect]
     ) {
         // The leader sends no commit index beyond this replica's own acknowledgements.
-        learnCommit(heartbeat.commit, verified: lastIndex, into: &effects)
+        claimed = max(claimed, heartbeat.commit)
+        // A group falls quiet at an entry of its leader.
+        let known = heartbeat.quietIndex == heartbeat.commit ? term : nil
+        guard !hasLost(heartbeat.commit, term: known) else { return noteLoss(into: &effects) }
+        // An earlier process has acknowledged the rest, perhaps with another copy of the log.
+        let isLeaders = entries.term(at: heartbeat.commit) == term
+        learnCommit(heartbeat.commit, verified: isLeaders ? lastIndex : verified, into: &effects)
         if heartbeat.quietIndex != .zero {
             let isSame =
                 lastIndex == heartbeat.quietIndex && commit == heartbeat.quietIndex

@@ -45,10 +45,11 @@ extension Raft {
     ) -> Bool {
         let progress = leadership.progress[number]
         let first = progress.next
-        guard first > startIndex, let previousTerm = entries.term(at: first.previous) else {
+        guard first > startIndex else {
             sendSnapshot(to: number, into: &effects)
             return false
         }
+        let previousTerm = entries.term(at: first.previous) ?? .zero
         if first <= lastIndex, isFarBehind(progress) {
             sendStored(to: number, first: first, previousTerm: previousTerm, into: &effects)
             return false
@@ -172,6 +173,7 @@ extension Raft {
         let isNews = match > leadership.progress[number].match
         if isNews {
             leadership.progress[number].match = match
+            leadership.progress[number].stuckTicks = 0
             leadership.progress[number].widenWindow()
         }
         let known = leadership.progress[number].match

@@ -6,6 +6,14 @@ internal import Positions
 extension Raft {
     mutating func receive(_ message: Message, into effects: inout [Effect]) {
         guard message.to == id, message.from != id else { return }
+        switch message.body {
+        case .repairRequest(let request):
+            return receive(request, from: message.from, into: &effects)
+        case .repair(let repair): return receive(repair, of: message, into: &effects)
+        case .append, .heartbeat, .snapshot:
+            if leads, message.term == term { return halt(.twoLeaders, into: &effects) }
+        default: break
+        }
         if isQuiet, !message.isQuietHeartbeat {
             marks.insert(.wokenByMessage)
             wake(into: &effects)
@@ -33,8 +41,7 @@ extension Raft {
             receive(snapshot, from: message.from, into: &effects)
         case .timeoutNow: receiveTimeoutNow(into: &effects)
         case .notMember: isRemoved = !leads
-        case .repairRequest(let request): receive(request, from: message.from, into: &effects)
-        case .repair(let repair): receive(repair, into: &effects)
+        case .repairRequest, .repair: break
         }
     }
 
@@ -59,10 +66,11 @@ extension Raft {
             return true
         case .voteReply(let reply) where reply.isPreVote && reply.isGranted:
             return true
-        case .append, .heartbeat, .snapshot, .repair:
+        case .append, .heartbeat, .snapshot:
             becomeFollower(in: message.term, of: message.from, into: &effects)
             return true
-        case .voteReply, .appendReply, .heartbeatReply, .timeoutNow, .notMember, .repairRequest:
+        case .voteReply, .appendReply, .heartbeatReply, .timeoutNow, .notMember, .repairRequest,
+            .repair:
             becomeFollower(in: message.term, of: nil, into: &effects)
             return true
         }

@@ -56,13 +56,14 @@ extension Raft {
         effects.append(.observed(.installedSnapshot(lastIndex: snapshot.lastIndex)))
         effects.append(.membersChanged(configuration))
         durableIndex = snapshot.lastIndex
-        damaged = []
+        damaged = RepairQueue([])
         verified = snapshot.lastIndex
         acked = .zero
         owesAck = true
         commitLimit = max(commitLimit, snapshot.lastIndex)
         commit = snapshot.lastIndex
         effects.append(.commit(commit))
+        endLoss()
         acknowledge(into: &effects)
     }
 
@@ -73,73 +74,6 @@ extension Raft {
         entries.removeFirst(upTo: index)
         members.removeFirst(upTo: index)
         verified = max(verified, index)
-        damaged = damaged.compactMap { range in
-            guard range.last > index else { return nil }
-            var kept = range
-            kept.first = max(range.first, index.next)
-            return kept
-        }
-    }
-
-    // MARK: Repair
-
-    func isDamaged(_ index: LogIndex) -> Bool {
-        damaged.contains { $0.first <= index && index <= $0.last }
-    }
-
-    /// Requests the leader's copy of damaged entries.
-    mutating func requestRepair(into effects: inout [Effect]) {
-        guard let range = damaged.first, let leader, leader != id, case .follower = state else {
-            return
-        }
-        repairTicks += 1
-        guard repairTicks >= max(1, settings.heartbeatTicks) else { return }
-        repairTicks = 0
-        marks.insert(.repairRequested)
-        send(
-            .repairRequest(RepairRequest(first: range.first, last: range.last)), to: leader,
-            into: &effects)
-    }
-
-    /// Sends committed entries to a follower whose copies are damaged.
-    mutating func receive(
-        _ request: RepairRequest, from follower: ReplicaID, into effects: inout [Effect]
-    ) {
-        guard leads else { return }
-        let last = min(request.last, commit)
-        guard request.first > startIndex, request.first <= last else { return }
-        effects.append(
-            .sendStored(
-                StoredRequest(
-                    to: follower, term: term, first: request.first, last: last,
-                    bytesMax: settings.messageBytesMax, append: nil)))
-    }
-
-    mutating func receive(_ repair: Repair, into effects: inout [Effect]) {
-        guard let range = damaged.first, repair.first == range.first, !repair.entries.isEmpty
-        else { return }
-        var infos: [EntryInfo] = []
-        var index = repair.first
-        for info in repair.entries where index <= range.last {
-            // An entry of another term is not the damaged one.
-            guard range.termsAreKnown == false || entries.term(at: index) == info.term else {
-                break
-            }
-            infos.append(info)
-            index = index.next
-        }
-        guard !infos.isEmpty else { return }
-        effects.append(.repair(first: repair.first, entries: infos))
-    }
-
-    mutating func repaired(first: LogIndex, last: LogIndex) {
-        marks.insert(.repaired)
-        damaged = damaged.compactMap { range in
-            guard range.first == first else { return range }
-            guard range.last > last else { return nil }
-            var kept = range
-            kept.first = last.next
-            return kept
-        }
+        damaged.keep(from: index.next, through: lastIndex)
     }
 }

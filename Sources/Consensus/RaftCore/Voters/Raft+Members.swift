@@ -58,6 +58,8 @@ extension Raft {
                 && isClose(progress.match, leadingFrom: first)
             leadership.progress[number].closeTicks =
                 isClose ? leadership.progress[number].closeTicks + 1 : 0
+            leadership.progress[number].stuckTicks =
+                progress.match < commit ? progress.stuckTicks + 1 : 0
         }
     }
 

@@ -20,7 +20,7 @@ public struct EntryRead: Sendable {
 
     /// Reads the entries; blocks.
     ///
-    /// Returns none if they cannot be read: the follower asks again, and the scrubber reports damage.
+    /// Returns none if they cannot be read: the replica reports that, and the follower asks again.
     public func run() -> [LogEntry] {
         do throws(LogError) {
             return try reader.read(

@@ -48,9 +48,25 @@ extension ReplicaNode {
 
     /// Ends a replica whose files were lost.
     public func fail(_ replica: Replica, _ error: FileError) {
-        replica.log.fail(error)
-        call(replica) { $0.tellFailure(into: &$1) }
+        guard !replica.failureIsTold else { return }
+        call(replica) { $0.note(.failed($0.log.failure ?? error), into: &$1) }
         noteChanged(replica)
+    }
+
+    /// Takes the result of a segment's check, and has damaged entries fetched from other replicas.
+    package func apply(_ result: SegmentCheck.Result, to replica: Replica) -> Log.Finding {
+        defer { noteChanged(replica) }
+        do throws(LogError) {
+            let finding = try replica.log.apply(result)
+            guard case .damaged(let ranges) = finding else { return finding }
+            for range in ranges {
+                perform(.damaged(first: range.first, last: range.last), of: replica.group)
+            }
+            return finding
+        } catch {
+            call(replica) { $0.note(error, into: &$1) }
+            return .inconclusive
+        }
     }
 
     /// Passes the entries of a read to the replica that asked for them.

@@ -67,7 +67,7 @@ extension ReplicaNode {
     func record(of replica: Replica) -> HardStateRecord {
         HardStateRecord(
             group: replica.group, life: replica.id.life, state: replica.raft.hardState,
-            commit: min(replica.raft.commit, replica.raft.durableIndex),
+            commit: max(replica.commitFloor, min(replica.raft.commit, replica.raft.durableIndex)),
             durable: replica.vouched.joined(with: replica.log.durable))
     }
 }

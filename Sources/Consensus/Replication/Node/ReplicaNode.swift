@@ -364,8 +364,9 @@ public final class ReplicaNode {
         case .observed(.installedSnapshot):
             // The log no longer tells which entries before the snapshot were this replica's.
             giveUp(replica)
-        case .transferEnded, .failed, .observed(.truncated): noteChanged(replica)
-        case .readReady, .readFailed, .changeEnded, .diskFull, .housekeepingFailed, .observed:
+        case .transferEnded, .failed, .repaired, .observed(.truncated): noteChanged(replica)
+        case .readReady, .readFailed, .changeEnded, .diskFull, .housekeepingFailed, .unreadable,
+            .observed:
             break
         }
     }

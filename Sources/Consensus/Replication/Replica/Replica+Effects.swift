@@ -67,7 +67,13 @@ extension Replica {
             install(snapshot, at: message?.offset ?? .zero, into: &outputs)
         case .repair(let first, let infos):
             repair(first, infos, carrying: message, into: &outputs)
-        case .observed(let observation): outputs.append(.event(.observed(observation)))
+        case .observed(let observation):
+            outputs.append(.event(.observed(observation)))
+            guard case .halted(let reason) = observation else { return }
+            failureIsTold = true
+            fail(
+                .unusable(path: log.directory, reason: "contradicts another replica: \(reason)"),
+                into: &outputs)
         }
     }
 
@@ -107,7 +113,7 @@ extension Replica {
                 outputs.append(.event(.diskFull(error)))
                 followUps.insert(.entriesRefused(last: log.lastIndex), at: 0)
             } else {
-                outputs.append(.event(.failed(error)))
+                fail(error, into: &outputs)
                 followUps.insert(.storageFailed, at: 0)
             }
         }
@@ -155,7 +161,7 @@ extension Replica {
                 unfinished = (snapshot, offset)
                 outputs.append(.event(.diskFull(error)))
             } else {
-                outputs.append(.event(.failed(error)))
+                fail(error, into: &outputs)
                 followUps.insert(.storageFailed, at: 0)
             }
         }
@@ -186,11 +192,15 @@ extension Replica {
             case .diskFull: outputs.append(.event(.diskFull(error)))
             case .readOnly, .unusable: break
             default:
-                outputs.append(.event(.failed(error)))
+                fail(error, into: &outputs)
                 followUps.insert(.storageFailed, at: 0)
             }
         }
-        if last >= first { followUps.append(.repaired(first: first, last: last)) }
+        guard last >= first else { return }
+        followUps.append(.repaired(first: first, last: last))
+        outputs.append(.event(.repaired))
+        // The last rewrite is followed by a checkpoint.
+        outputs.append(.wrote)
     }
 
     // MARK: Sending
@@ -200,9 +210,8 @@ extension Replica {
         var peer = PeerMessage(group: group, message: message)
         switch message.body {
         case .append(let append) where !append.entries.isEmpty:
-            guard
-                let entries = content(
-                    of: append.entries, from: append.previousIndex.next, for: message.to)
+            let first = append.previousIndex.next
+            guard let entries = content(of: append.entries, from: first, for: message.to, &outputs)
             else { return }
             peer.entries = entries
         case .snapshot(let snapshot):
@@ -212,30 +221,61 @@ extension Replica {
             peer.offset = log.startOffset
         default: break
         }
-        outputs.append(.send(peer))
+        if completeTerms(of: &peer.message, into: &outputs) { outputs.append(.send(peer)) }
+    }
+
+    /// Adds a term that is too old for the core to know; returns whether the message is complete.
+    private func completeTerms(of message: inout Message, into outputs: inout [ReplicaOutput])
+        -> Bool
+    {
+        func term(at index: LogIndex) -> Term? {
+            // The check of the segment finds out why.
+            if let term = try? log.entryReader().term(at: index) { return term }
+            outputs.append(.event(.unreadable(index)))
+            return nil
+        }
+        switch message.body {
+        case .append(var append) where append.previousTerm == .zero && append.previousIndex > .zero:
+            guard let term = term(at: append.previousIndex) else { return false }
+            append.previousTerm = term
+            message.body = .append(append)
+        case .snapshot(var snapshot) where snapshot.lastTerm == .zero:
+            guard let term = term(at: snapshot.lastIndex) else { return false }
+            snapshot.lastTerm = term
+            message.body = .snapshot(snapshot)
+        default: break
+        }
+        return true
     }
 
     /// Returns the content of entries; `nil` if it cannot be read now, which drops the message.
     private func content(
-        of infos: [EntryInfo], from first: LogIndex, for follower: ReplicaID
+        of infos: [EntryInfo], from first: LogIndex, for follower: ReplicaID,
+        _ outputs: inout [ReplicaOutput]
     ) -> [LogEntry]? {
         if let cached = cache.entries(from: first, count: infos.count) { return cached }
         // The core sends the entries again after a heartbeat. A follower without which nothing can be
         // committed must not wait for that.
         guard !crowded.contains(follower.node) || raft.isNeeded(follower) else { return nil }
-        do throws(LogError) {
-            let read = try log.entryReader().read(
-                from: first, through: first.advanced(by: infos.count - 1), bytesMax: .max)
-            return read.count == infos.count ? read : nil
-        } catch {
-            return nil
-        }
+        // The check of the segment finds out why.
+        let read =
+            (try? log.entryReader().read(
+                from: first, through: first.advanced(by: infos.count - 1), bytesMax: .max)) ?? []
+        guard read.count < infos.count else { return read }
+        noteUnreadable(first.advanced(by: read.count), into: &outputs)
+        return nil
+    }
+
+    private func noteUnreadable(_ index: LogIndex, into outputs: inout [ReplicaOutput]) {
+        guard index >= log.firstIndex, index <= log.lastIndex else { return }
+        outputs.append(.event(.unreadable(index)))
     }
 
     /// Sends the entries that a ``ReplicaOutput/read(_:_:)`` has requested.
     func finish(
         _ request: StoredRequest, with entries: [LogEntry], into outputs: inout [ReplicaOutput]
     ) {
+        if entries.isEmpty { noteUnreadable(request.first, into: &outputs) }
         var infos: [EntryInfo] = []
         for entry in entries {
             do throws(PeerMessageError) {
@@ -260,7 +300,11 @@ extension Replica {
                 message: Message(from: id, to: request.to, term: request.term, body: body),
                 entries: Array(entries.prefix(infos.count)))
             message.isCopy = request.isCopy
-            outputs.append(.send(message))
+            if completeTerms(of: &message.message, into: &outputs) {
+                outputs.append(.send(message))
+            } else {
+                infos = []
+            }
         }
         guard request.append != nil else { return }
         step(

@@ -20,7 +20,7 @@ extension Replica {
     /// Whether other replicas have to learn the log start.
     ///
     /// True also for a replica that joins a group and does not know its members yet.
-    private var sharesStart: Bool { raft.configuration.members != [id] }
+    private var sharesStart: Bool { raft.configuration.members != [id] || raft.isRebuilding }
 
     /// Deletes the records before an offset.
     ///

@@ -80,6 +80,8 @@ public final class Replica {
     var failureIsTold = false
     /// The extent of the log that the journal records as durable.
     var vouched: DurableExtent
+    /// The commit index that the journal keeps for a log that is being rebuilt.
+    let commitFloor: LogIndex
     /// Whether the log may be durable beyond ``vouched``, which the node then updates in the
     /// journal.
     var isAhead = false
@@ -105,9 +107,12 @@ public final class Replica {
         cache = EntryCache(bytesMax: settings.cacheBytesMax)
         lagBytesMax = settings.lagBytesMax
         vouched = record?.durable ?? .none
+        // The journal describes the earlier copy, until the new one has more.
+        commitFloor = settings.isRebuilding ? record?.commit ?? .zero : .zero
+        let known = settings.isRebuilding ? nil : record
         log = try Log(
             directory: directory, group: logGroup, on: fileSystem, settings: settings.log, now: now,
-            seed: seed, committedHint: record?.commit ?? .zero, vouched: vouched)
+            seed: seed, committedHint: known?.commit ?? .zero, vouched: known?.durable ?? .none)
         var start = try Self.start(of: log, settings, record)
         if start.isOnlyVoter(settings.id), !log.isReadOnly, log.damagedEntries.isEmpty {
             // Recovery has synced the whole log, and no other replica can have another entry.
@@ -145,6 +150,12 @@ public final class Replica {
             start.termStarts.append(RaftStart.TermStart(term: term.term, first: first))
         }
         start.commit = log.commitIndex
+        while start.termStarts.count > max(1, settings.termsMax),
+            start.termStarts[1].first <= start.commit
+        {
+            start.termStarts.removeFirst()
+            start.startTerm = .zero
+        }
         start.configuration = settings.bootstrap
         for entry in log.termHistory.configurations {
             guard let configuration = Configuration(encoded: entry.payload[...]) else {
@@ -167,6 +178,8 @@ public final class Replica {
                 first: $0.first, last: $0.last, termsAreKnown: $0.termsAreKnown)
         }
         start.mayHaveLostEntries = settings.mayHaveLostEntries
+        start.isRebuilding = settings.isRebuilding
+        start.formerMembers = settings.formerMembers
         return start
     }
 
@@ -185,10 +198,11 @@ public final class Replica {
     /// Whether the log accepts no entries because of damage that no other replica can repair.
     public var isDamaged: Bool { log.isReadOnly || isAlone && !log.damagedEntries.isEmpty }
 
+    /// Whether the log has lost entries that their copies cannot simply replace.
+    package var needsRebuild: Bool { log.damagedEntries.contains { !$0.termsAreKnown } }
+
     /// Whether this is the only voter, which can become leader immediately.
-    public var isAlone: Bool {
-        raft.configuration.voters == [id] && !raft.configuration.isJoint
-    }
+    public var isAlone: Bool { raft.isAlone }
 
     // MARK: Inputs
 
@@ -311,8 +325,17 @@ public final class Replica {
             outputs.append(.event(.diskFull(error)))
             return
         }
-        outputs.append(.event(.failed(error)))
+        fail(error, into: &outputs)
         step(.storageFailed, into: &outputs)
+    }
+
+    /// Ends the log after an error that it may not know of, and reports that to the owner.
+    func fail(_ error: LogError, into outputs: inout [ReplicaOutput]) {
+        switch error {
+        case .failed(let cause), .file(let cause): log.fail(cause)
+        default: log.fail(FileError(.write, log.directory, code: 0, reason: .other))
+        }
+        outputs.append(.event(.failed(error)))
     }
 
     // MARK: Syncing

@@ -36,6 +36,10 @@ public enum ReplicaEvent: Sendable {
     case failed(LogError)
     /// A segment could not be begun or removed; the next attempt follows by itself.
     case housekeepingFailed(LogError)
+    /// An entry that another replica needs cannot be read.
+    case unreadable(LogIndex)
+    /// Damaged entries were rewritten from another replica's copies.
+    case repaired
     case observed(Observation)
 }
 
@@ -70,6 +74,12 @@ public struct ReplicaSettings: Sendable {
     public var syncing = SyncPolicy.always
     /// Whether the page cache may have been lost since an unclean shutdown.
     public var mayHaveLostEntries = false
+    /// Whether the log is a new copy, which replaces one that was lost or damaged.
+    package var isRebuilding = false
+    /// The members that the earlier copy knew, if any.
+    package var formerMembers: [ReplicaID] = []
+    /// The most terms of committed entries that the core starts with; simulations lower it.
+    package var termsMax = TermHistory.termsMax
     /// The maximum size of the cache of recent entries for followers, in bytes.
     public var cacheBytesMax = 8 << 20
     /// The size by which the log may exceed its retention for a live follower that lacks the first

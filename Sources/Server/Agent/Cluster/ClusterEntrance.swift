@@ -22,6 +22,8 @@ struct ClusterEntrance: Sendable {
     /// TLS of the port for gRPC clients; `nil` for none.
     var grpcTLS: TLSPort?
     var settings: Settings
+    /// The error of the store that ``store`` is to replace; `nil` for an ordinary start.
+    var damage: Fault?
 
     /// How a new server gets its cluster.
     enum Way: Sendable, Equatable {

@@ -19,6 +19,8 @@ struct NewServer {
     let members: ServerRegistry
     /// Tells clients and operators what is waited for.
     let notice: WaitingNotice
+    /// The limits for a server that replaces its damaged store; `nil` for others.
+    let rejoining: Rejoining?
 
     /// The pause between two steps.
     private static let pause = Duration.milliseconds(500)
@@ -58,6 +60,7 @@ struct NewServer {
                 if let state = try await ask(hosts(of: clusters)) { return state }
             case .wait(let reason): await notice.set(reason)
             }
+            try rejoining?.checkTime(waitingFor: notice.text)
             try await notice.listen()
             do {
                 // No event tells when a cluster can admit the server.
@@ -121,7 +124,9 @@ struct NewServer {
         members.directory.servers
             .filter { $0.status == .alive && $0.cluster == settings.clusterName }
             .compactMap(PublishedServer.init)
-            .filter { clusters.contains($0.cluster) }
+            .filter {
+                clusters.contains($0.cluster) && (rejoining?.belongs(to: $0.cluster) ?? true)
+            }
     }
 
     /// Asks servers for admission, one after the other.

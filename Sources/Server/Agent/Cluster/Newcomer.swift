@@ -24,6 +24,7 @@ struct Newcomer {
     /// Returns the state of the cluster that has admitted the server; `nil` if the server is to found
     /// one.
     func enter() async throws(Fault) -> ClusterState? {
+        if let damage = entrance.damage { return try await rejoin(after: damage) }
         let way = try await BlockingWork.run { [entrance, logger] () throws(Fault) in
             try entrance.way(logger)
         }
@@ -42,12 +43,41 @@ struct Newcomer {
             return nil
         }
         try await entrance.resetStore(logger)
+        return try await findCluster(seeds: seeds, seedsFound: seedsFound, gossip: gossip)
+    }
+
+    /// Has a cluster admit the successor of a member's damaged store, or throws with advice.
+    private func rejoin(after damage: Fault) async throws(Fault) -> ClusterState {
+        let rejoining = Rejoining(entrance.store, after: damage)
+        var seeds = entrance.settings.gossip.seeds.map(\.description)
+        if seeds.isEmpty, gossip != nil, let invitation = try await invitation() {
+            seeds = [invitation.gossipAddress]
+        }
+        guard let gossip, !seeds.isEmpty else {
+            throw rejoining.failure("no other server of its cluster is known or has called")
+        }
+        logger.critical(
+            "the votes or the metadata log of this server are damaged; it asks to join its cluster anew",
+            metadata: ["error": "\(damage.message)", "err_code": "\(damage.code.text)"])
+        guard
+            let state = try await findCluster(
+                seeds: seeds, seedsFound: false, gossip: gossip, rejoining: rejoining)
+        else { preconditionFailure("only seeds found a cluster") }
+        try rejoining.checkTakeover(in: state)
+        logger.warning(
+            "this server sets its files aside, and copies all replicas from the other servers",
+            metadata: ["aside": "\(rejoining.asidePath)"])
+        return state
+    }
+
+    private func findCluster(
+        seeds: [String], seedsFound: Bool, gossip: NodeGossip, rejoining: Rejoining? = nil
+    ) async throws(Fault) -> ClusterState? {
         let notice = WaitingNotice(
             entrance.settings, on: entrance.grpc, tls: entrance.grpcTLS, logger: logger)
         let server = NewServer(
             entrance: entrance, seeds: seeds, seedsFound: seedsFound, network: network,
-            gossip: gossip, members: members,
-            notice: notice)
+            gossip: gossip, members: members, notice: notice, rejoining: rejoining)
         do throws(Fault) {
             let cluster = try await server.findCluster()
             await notice.end()

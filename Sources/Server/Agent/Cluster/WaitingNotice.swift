@@ -46,10 +46,13 @@ actor WaitingNotice {
         if isNew { logger.notice("this server waits", metadata: ["for": "\(text)"]) }
     }
 
+    /// What the server waits for.
+    nonisolated var text: String { reason.withLock { $0 } }
+
     private nonisolated var problem: ClusterProblem {
         ClusterProblem(
             .notAdmitted,
-            "the server \(settings.nodeID) waits for \(reason.withLock { $0 })",
+            "the server \(settings.nodeID) waits for \(text)",
             remedy: "Start the servers that are missing, or correct the settings; it then goes on.")
     }
 

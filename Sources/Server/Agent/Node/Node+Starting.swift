@@ -17,8 +17,26 @@ internal import PosixDisk
 internal import Telemetry
 
 extension Node {
-    /// Enters the cluster, if the settings say so, and opens the broker.
+    /// Opens the broker; a member whose own state is damaged joins its cluster anew first.
     static func open(
+        _ preparation: NodePreparation, _ settings: Settings, logger: Logger
+    ) async throws(Fault) -> NodeParts {
+        do throws(Fault) {
+            return try await enterAndOpen(preparation, settings, logger: logger)
+        } catch {
+            let successor = try await BlockingWork.run {
+                [store = preparation.store] () throws(Fault) in
+                store.successor(after: error)
+            }
+            guard let successor else { throw error }
+            var next = preparation
+            (next.store, next.damage) = (successor, error)
+            return try await enterAndOpen(next, settings, logger: logger)
+        }
+    }
+
+    /// Enters the cluster, if the settings say so, and opens the broker.
+    private static func enterAndOpen(
         _ preparation: NodePreparation, _ settings: Settings, logger: Logger
     ) async throws(Fault) -> NodeParts {
         let (addresses, host, store) = (preparation.addresses, preparation.host, preparation.store)
@@ -36,7 +54,7 @@ extension Node {
                     store: store, address: address, grpc: addresses.grpc, host: host,
                     keys: preparation.keys, tls: preparation.serverTLS(settings),
                     grpcTLS: preparation.tls.flatMap { settings.tlsPort($0, for: .grpc) },
-                    settings: settings)
+                    settings: settings, damage: preparation.damage)
                 cluster = try await NodeCluster.enter(
                     entrance, gossip: gossip, members: servers, logger: logger)
             }

@@ -20,6 +20,8 @@ struct NodePreparation: Sendable {
     /// `nil` for ports without TLS.
     var tls: TLSContexts?
     var store: ServerStore
+    /// The error of the store that ``store`` is to replace; `nil` for an ordinary start.
+    var damage: Fault?
     /// The headers for the collector of spans.
     var collectorHeaders: CollectorHeaders
     /// `nil` for a server without it.

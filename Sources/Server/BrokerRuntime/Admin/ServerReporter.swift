@@ -104,7 +104,7 @@ final class ServerReporter: Sendable {
 
     /// This server's report on itself.
     func report() async throws(Fault) -> ServerReport {
-        let leaderships = try await queries.replicas.request(.listLeaderships).leaderships
+        let replicas = try await queries.replicas.request(.listLeaderships)
         // The disk guardian reports a disk that cannot be measured.
         let space = try? await self.space()
         let (gossip, now) = (gossip?.status, view.now())
@@ -114,7 +114,7 @@ final class ServerReporter: Sendable {
             freeBytes: space?.free ?? 0, totalBytes: space?.total ?? 0,
             lacksSeeds: gossip?.lacksSeeds ?? false,
             gossipTrouble: gossip?.state == .failed ? gossip?.detail ?? "" : "",
-            leaderships: leaderships, failures: failures,
+            leaderships: replicas.leaderships, failures: failures(besides: replicas.failures),
             refusals: refusals.present(at: now, besides: members),
             oldCopies: refusals.oldCopies(at: now),
             plaintext: settings.plaintext, key: access.ownKey ?? [], ruleFiles: access.ruleFiles,
@@ -137,15 +137,19 @@ final class ServerReporter: Sendable {
         }
     }
 
-    /// The replicas here that take no records.
-    private var failures: [ServerReport.Failure] {
-        queries.catalog.all.flatMap(\.partitions).compactMap { partition in
-            let state = partition.glance.state
-            guard state == .failed || state == .readOnly else { return nil }
-            return ServerReport.Failure(
-                topic: partition.group.topic, partition: partition.group.partition,
-                reason: partition.withdrawal?.message ?? "some of its records are damaged")
-        }
+    /// The replicas here that are being repaired, and all others that have failed or are damaged.
+    private func failures(besides repaired: [ServerReport.Failure]) -> [ServerReport.Failure] {
+        let known = Set(repaired.map { GroupID(topic: $0.topic, partition: Int($0.partition)) })
+        return repaired
+            + queries.catalog.all.flatMap(\.partitions).compactMap { partition in
+                let glance = partition.glance
+                guard glance.state == .failed || glance.state == .readOnly || glance.isDamaged,
+                    !known.contains(partition.group)
+                else { return nil }
+                return ServerReport.Failure(
+                    topic: partition.group.topic, partition: partition.group.partition,
+                    reason: partition.withdrawal?.message ?? "some of its records are damaged")
+            }
     }
 }
 

@@ -110,7 +110,7 @@ public final class Broker: Sendable {
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
             snapshotSizeMin: settings.groupSnapshotBytes, logger: logger)
         let replicas = try ReplicaManager(
-            directory: store.directory, identity: identity, isAlone: store.membership == nil,
+            directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
             traces: traces, logger: logger, hooks: hooks(store, peers.link, view, groups))
         do throws(Fault) {

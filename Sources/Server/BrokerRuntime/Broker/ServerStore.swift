@@ -16,6 +16,8 @@ public final class ServerStore: Sendable {
     let lock: any FileLock
     private let state: Mutex<StoreMembership?>
     private let promised: Mutex<StoreID?>
+    /// The damaged store whose files are still in the directory; `nil` unless this is its successor.
+    package let predecessor: ServerStore?
 
     /// Locks a data directory, creating it if needed.
     ///
@@ -28,7 +30,27 @@ public final class ServerStore: Sendable {
         try UnusedStore(directory).finishReset()
         state = Mutex(try directory.readMembership())
         promised = Mutex(try directory.readPromise())
+        predecessor = nil
     }
+
+    private init(succeeding damaged: ServerStore) {
+        (lock, directory) = (damaged.lock, DamagedStore(damaged.directory).successor)
+        state = Mutex(nil)
+        promised = Mutex(nil)
+        predecessor = damaged
+    }
+
+    /// Returns the empty store to take this one's place, if a member has failed to start because its
+    /// votes or metadata log are damaged.
+    ///
+    /// Blocks. No file changes before the successor calls ``join(_:as:)``.
+    package func successor(after fault: Fault) -> ServerStore? {
+        guard membership != nil, DamagedStore(directory).explains(fault) else { return nil }
+        return ServerStore(succeeding: self)
+    }
+
+    /// The folder that gets this store's files if a successor replaces it.
+    package var asidePath: String { DamagedStore(directory).asidePath }
 
     /// The store's id.
     public var id: StoreID { directory.storeID }
@@ -83,6 +105,7 @@ public final class ServerStore: Sendable {
 
     /// Writes down that the store was admitted to a cluster.
     public func join(_ cluster: StoreID, as server: UInt32) throws(Fault) {
+        if let predecessor { try DamagedStore(predecessor.directory).replace() }
         try write(StoreMembership(cluster: cluster, server: server))
     }
 

@@ -16,6 +16,11 @@ extension StorageEvent {
 
     private var level: Logger.Level {
         switch self {
+        case .replica(_, .lostEntries), .replica(_, .halted), .repair(_, .damageFound),
+            .repair(_, .rebuildNeeded), .asideNotRemoved:
+            .error
+        case .repair(_, .keepsFailing): .critical
+        case .repair: .notice
         case .replica, .arrivalsNotRead, .arrivalsNotSaved: .debug
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
@@ -72,6 +77,9 @@ extension StorageEvent {
         case .indexNotRebuilt: "cannot rebuild an index"
         case .scrubFoundDamage: "the scrubber found damaged records"
         case .scrubFailed: "the scrubber cannot read a partition"
+        case .repair(_, let event): event.message
+        case .asideNotRemoved:
+            "cannot remove the earlier files of a rebuilt replica; the next start tries again"
         case .replica(_, let observation): observation.message
         }
     }
@@ -105,7 +113,8 @@ extension StorageEvent {
                 "partition": "\(partition.name)", "damage": "\(damage)",
                 "err_code": "\(ErrorCode.dataLoss.text)",
             ]
-        case .openingFailed(let partition, let fault), .reopeningFailed(let partition, let fault):
+        case .openingFailed(let partition, let fault), .reopeningFailed(let partition, let fault),
+            .asideNotRemoved(let partition, let fault):
             [
                 "partition": "\(partition.name)", "error": "\(fault.message)",
                 "err_code": "\(fault.code.text)",
@@ -131,6 +140,14 @@ extension StorageEvent {
             ]
         case .indexRebuilt(let partition, let segment):
             ["partition": "\(partition.name)", "segment": "\(segment.rawValue)"]
+        case .repair(let partition, .damageFound(let path)):
+            [
+                "partition": "\(partition.name)", "file": "\(path)",
+                "err_code": "\(ErrorCode.dataLoss.text)",
+            ]
+        case .repair(let partition, .rebuildNeeded(let reason)):
+            ["partition": "\(partition.name)", "reason": "\(reason)"]
+        case .repair(let partition, _): ["partition": "\(partition.name)"]
         case .replica(let partition, let observation):
             ["partition": "\(partition.name)", "event": "\(observation)"]
         }
@@ -147,7 +164,25 @@ extension Observation {
         case .steppedDown: "a replica leads no more"
         case .fellQuiet: "a replica rests"
         case .woke: "a replica rests no more"
+        case .lostEntries:
+            "a replica lacks records that it had acknowledged; it fetches them before it votes again"
+        case .halted: "a replica contradicts another one, and is stopped"
         case .truncated, .probing, .sentSnapshot, .installedSnapshot: "replica"
+        }
+    }
+}
+
+extension RepairEvent {
+    fileprivate var message: Logger.Message {
+        switch self {
+        case .damageFound: "a segment is damaged; fetching the records from another replica"
+        case .repaired: "damaged records were repaired"
+        case .rebuildNeeded:
+            "a replica is unusable; it is rebuilt as soon as its group has a majority without it"
+        case .rebuildBegan: "rebuilding a replica; its files are kept until the copy is complete"
+        case .rebuilt: "a replica was rebuilt"
+        case .keepsFailing:
+            "a replica has failed again after three rebuilds within an hour; check the disk"
         }
     }
 }

@@ -51,7 +51,7 @@ enum StorageEvent: Sendable {
 
     // MARK: Open logs
 
-    /// A write or sync failed; the partition accepts no records until a restart.
+    /// A write or sync failed; the partition accepts no records until a restart or a rebuild.
     case storageFailed(Partition, FileError)
     /// The log lacks disk space, descriptors or memory, and will be opened again.
     case resourcesLacking(Partition, FileError)
@@ -69,6 +69,9 @@ enum StorageEvent: Sendable {
     /// The scrubber found damage.
     case scrubFoundDamage(Partition, Damage)
     case scrubFailed(Partition, LogError)
+    /// A step of a repair from other replicas.
+    case repair(Partition, RepairEvent)
+    case asideNotRemoved(Partition, Fault)
     /// An event of a replica's Raft core.
     case replica(Partition, Observation)
 }

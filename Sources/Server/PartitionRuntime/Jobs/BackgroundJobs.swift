@@ -25,13 +25,13 @@ extension BackgroundJob {
 
 /// Jobs that share a limit.
 enum JobKind: Sendable {
-    case scrub, places, arrivals, segmentRemoval, folderRemoval, reopening
+    case scrub, check, places, arrivals, segmentRemoval, folderRemoval, reopening
 
     /// The most jobs that run at once: no kind takes all threads from the syncs.
     var runningMax: Int {
         switch self {
         case .scrub, .places, .arrivals: 1
-        case .segmentRemoval, .folderRemoval: 2
+        case .check, .segmentRemoval, .folderRemoval: 2
         case .reopening: 4
         }
     }
@@ -44,7 +44,7 @@ struct BackgroundJobs {
     private let disk: DiskContext
     private let queue: BlockingQueue<LogThread.Command>
     private var runningCounts: [JobKind: Int] = [:]
-    /// Jobs over their kind's limit; only removals wait, one for each folder or run of segments.
+    /// Jobs over their kind's limit; one for each folder, run of segments or log to check.
     private var waiting: [JobKind: Deque<any BackgroundJob>] = [:]
     /// The number of jobs that change each group's files.
     private var groupCounts: [GroupID: Int] = [:]

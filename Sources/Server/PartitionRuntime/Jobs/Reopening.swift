@@ -12,7 +12,9 @@ struct Revival: Sendable {
     /// The spec with the present settings.
     var spec: ReplicaSpec
     var isUnderWay = false
-    /// No attempt before this time, in milliseconds of the monotonic clock.
+    /// Whether the files are set aside first, so that the replica is rebuilt.
+    var setsAside = false
+    /// No attempt before this time, in milliseconds of the monotonic clock; `.max` until a rebuild.
     var next: Int64 = 0
     /// Milliseconds to wait after a failed attempt, since each attempt may copy the end of a log.
     var pause: Int64 = 1000
@@ -24,11 +26,18 @@ struct ReopeningJob: BackgroundJob {
     let spec: ReplicaSpec
     /// The group's record in the journal of votes.
     let record: HardStateRecord?
+    let setsAside: Bool
     var outcome: Result<LogThread.Handover, Fault>?
     var kind: JobKind { .reopening }
     var group: GroupID? { spec.group }
 
     mutating func run(on disk: DiskContext) {
+        do throws(Fault) {
+            if setsAside { try spec.setAside(in: disk.directory) }
+        } catch {
+            outcome = .failure(error)
+            return
+        }
         outcome = LogThread.Handover.open(partition, by: spec, record: record, isSucceeding: true)
     }
 
@@ -53,6 +62,14 @@ extension LogThread {
         revivals[partition.group] = Revival(partition: partition, spec: spec)
     }
 
+    /// Keeps a partition whose log cannot be opened, until it is rebuilt from other replicas.
+    mutating func awaitRebuild(of partition: Partition, by spec: ReplicaSpec, because fault: Fault)
+    {
+        guard !isStopping, shard.hasPeers else { return }
+        revivals[partition.group] = Revival(partition: partition, spec: spec, next: .max)
+        host.repairs.noteUnopened(partition.group, because: fault)
+    }
+
     /// Releases logs whose failure can pass, and opens those that are due.
     mutating func reviveLogs(of logs: [PartitionReplica]) {
         for log in logs where log.isRevivable && !log.replica.isSyncing {
@@ -64,7 +81,7 @@ extension LogThread {
         beginRevivals()
     }
 
-    fileprivate mutating func beginRevivals() {
+    mutating func beginRevivals() {
         // Opening a log may copy its end, which needs disk space.
         guard !revivals.isEmpty, disk.refusal == nil else { return }
         let now = disk.clock.monotonic()
@@ -77,7 +94,7 @@ extension LogThread {
             jobs.add(
                 ReopeningJob(
                     partition: revival.partition, spec: revival.spec,
-                    record: node.journal.record(of: group)))
+                    record: node.journal.record(of: group), setsAside: revival.setsAside))
         }
     }
 
@@ -92,13 +109,15 @@ extension LogThread {
             if revival.spec != handover.log.spec, let settings = revival.spec.topicSettings {
                 configure(partition.group, settings)
             }
-            disk.observe(.reopened(partition))
+            if !revival.setsAside { disk.observe(.reopened(partition)) }
         case .failure(let fault) where fault.isShortage:
             revivals[partition.group] = Revival(
-                partition: partition, spec: revival.spec,
+                partition: partition, spec: revival.spec, setsAside: revival.setsAside,
                 next: disk.clock.monotonic() + revival.pause,
                 pause: min(2 * revival.pause, 60_000))
-        case .failure(let fault): disk.observe(.reopeningFailed(partition, fault))
+        case .failure(let fault):
+            disk.observe(.reopeningFailed(partition, fault))
+            awaitRebuild(of: partition, by: revival.spec, because: fault)
         }
     }
 }

@@ -1,76 +1,112 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CommitLog
+internal import Disk
+internal import HostCore
+internal import RaftCore
+internal import Replication
 
-/// Reads all closed segments slowly and repeatedly, to find damage before a reader does.
+/// Reads all segments slowly and repeatedly, to find damage before a reader does.
 ///
 /// Owned by the log thread; sync threads do the reading.
 struct Scrubber {
+    /// The beginning of a stretch: a log, and a place in it unless that is its start.
+    struct Place: Sendable {
+        var group: GroupID
+        var cursor: ScrubCursor?
+    }
+
+    /// The most logs in one stretch, however small they are.
+    private static let logsMax = 32
+    /// The steps to leave out between two passes, so that a small server is idle most of the time.
+    private static let idleStepsMax = 10
+
     /// Bytes to read per second; 0 turns the scrubber off.
     let bytesPerSecond: UInt64
-    private var lastPartition: String?
-    private var cursor: ScrubCursor?
-    /// The steps to leave out, since no partition had a closed segment.
+    /// `nil` before a pass.
+    private var next: Place?
     private var idleSteps = 0
-    private static let idleStepsMax = 10
 
     init(bytesPerSecond: UInt64) {
         self.bytesPerSecond = bytesPerSecond
     }
 
     /// Plans the next stretch, if there is one; not while the last one is still being read.
+    ///
+    /// - Parameter logs: Sorted by group.
     mutating func plan(over logs: [PartitionReplica]) -> ScrubJob? {
         guard bytesPerSecond > 0 else { return nil }
         guard idleSteps == 0 else {
             idleSteps -= 1
             return nil
         }
-        guard let log = choose(from: logs) else {
-            idleSteps = Self.idleStepsMax
-            return nil
-        }
-        lastPartition = log.partition.name
+        let rest = logs.drop { log in next.map { log.partition.group < $0.group } ?? false }
+        let chosen = rest.prefix(Self.logsMax).filter { !$0.replica.raft.hasFailed }
         return ScrubJob(
-            partition: log.partition, snapshot: log.log.snapshot, bytesMax: bytesPerSecond,
-            cursor: cursor)
+            logs: chosen.map { ($0.partition, $0.log.snapshot) }, bytesMax: bytesPerSecond,
+            first: next,
+            next: rest.dropFirst(Self.logsMax).first.map { Place(group: $0.partition.group) })
     }
 
-    /// Records where the last stretch ended.
-    mutating func end(reachedBy next: ScrubCursor?) { cursor = next }
-
-    /// The partition being scrubbed, or the next one by name that has closed segments.
-    private func choose(from logs: [PartitionReplica]) -> PartitionReplica? {
-        if cursor != nil, let log = logs.first(where: { $0.partition.name == lastPartition }) {
-            return log
-        }
-        let candidates = logs.filter { $0.log.segmentCount > 1 }
-            .sorted { $0.partition.name < $1.partition.name }
-        return candidates.first { $0.partition.name > lastPartition ?? "" } ?? candidates.first
+    /// Records where the next stretch begins; `nil` after the last one of a pass.
+    mutating func end(reachedBy next: Place?) {
+        self.next = next
+        if next == nil { idleSteps = Self.idleStepsMax }
     }
 }
 
-/// Reads a stretch of a log's closed segments.
+/// Reads a stretch of some logs.
 struct ScrubJob: BackgroundJob {
-    let partition: Partition
-    let snapshot: LogSnapshot
+    let logs: [(partition: Partition, snapshot: LogSnapshot)]
     let bytesMax: UInt64
-    /// Where the stretch begins; after the run, where the next one does.
-    var cursor: ScrubCursor?
+    let first: Scrubber.Place?
+    /// The place after these logs; after the run, where the next stretch begins.
+    var next: Scrubber.Place?
+    /// The errors of the run.
+    var findings: [(partition: Partition, error: LogError)] = []
+
     var kind: JobKind { .scrub }
 
     mutating func run(on disk: DiskContext) {
-        do throws(LogError) {
-            let step = try snapshot.scrub(from: cursor, bytesMax: bytesMax)
-            cursor = step.next
-            for damage in step.damages {
-                partition.note(damage)
-                disk.observe(.scrubFoundDamage(partition, damage))
+        var byteCount: UInt64 = 0
+        for (partition, snapshot) in logs {
+            let group = partition.group
+            guard byteCount < bytesMax else {
+                next = Scrubber.Place(group: group)
+                return
             }
-        } catch {
-            cursor = nil
-            disk.observe(.scrubFailed(partition, error))
+            do throws(LogError) {
+                let step = try snapshot.scrubAll(
+                    from: first?.group == group ? first?.cursor : nil,
+                    bytesMax: bytesMax - byteCount)
+                byteCount += step.byteCount
+                findings += step.damages.map { (partition, .damaged($0)) }
+                if let cursor = step.next {
+                    next = Scrubber.Place(group: group, cursor: cursor)
+                    return
+                }
+            } catch {
+                findings.append((partition, error))
+            }
         }
     }
 
-    func apply(to thread: inout LogThread) { thread.scrubber.end(reachedBy: cursor) }
+    func apply(to thread: inout LogThread) {
+        thread.scrubber.end(reachedBy: next)
+        for (partition, error) in findings {
+            // Retention, or a leader's conflicting entries, may have removed what was read.
+            guard let log = thread.log(of: partition), let path = error.path,
+                log.log.storePaths.contains(path)
+            else { continue }
+            if log.replica.hasCopies {
+                thread.host.repairs.suspect(partition.group, store: path)
+            } else if case .damaged(let damage) = error {
+                if partition.note(damage) {
+                    thread.disk.observe(.scrubFoundDamage(partition, damage))
+                }
+            } else {
+                thread.disk.observe(.scrubFailed(partition, error))
+            }
+        }
+    }
 }

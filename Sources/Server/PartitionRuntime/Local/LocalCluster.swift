@@ -88,7 +88,7 @@ public final class LocalCluster: Sendable {
                 identity.server = UInt32(number + 1)
                 let node = try ReplicaManager(
                     directory: DataDirectory(path, on: fileSystem, newID: Self.store),
-                    identity: identity, isAlone: false, hasPeers: true, settings: storage,
+                    identity: identity, hasPeers: true, settings: storage,
                     clock: clock,
                     meters: ServerMeters(), traces: SpanRecorder(), logger: logger, hooks: hooks)
                 nodes.append(node)

@@ -26,17 +26,15 @@ package final class ReplicaManager: Sendable {
     ///
     /// The replicas neither vote, acknowledge nor lead before ``release()``.
     ///
-    /// - Parameters:
-    ///   - isAlone: Whether the store has no membership, so that a damaged journal may be set aside.
-    ///   - hasPeers: Whether the server runs as a member of a cluster.
+    /// - Parameter hasPeers: Whether the server runs as a member of a cluster.
     package init(
-        directory: DataDirectory, identity: NodeIdentity, isAlone: Bool, hasPeers: Bool,
+        directory: DataDirectory, identity: NodeIdentity, hasPeers: Bool,
         settings: StorageSettings, clock: BrokerClock, meters: ServerMeters, traces: SpanRecorder,
         logger: Logger, hooks: ReplicaHooks
     ) throws(Fault) {
         self.identity = identity
         let observe: @Sendable (StorageEvent) -> Void = { $0.log(to: logger) }
-        let journal = try directory.openJournal(isAlone: isAlone) { error, path in
+        let journal = try directory.openJournal(now: clock.now) { error, path in
             observe(.journalDamaged(error, movedTo: path))
         }
         disk = DiskContext(

@@ -62,8 +62,9 @@ struct ReplicaOpener: Sendable {
 
     private func fail(_ place: Place, _ fault: Fault) {
         disk.observe(.openingFailed(place.partition, fault))
-        guard fault.isShortage else { return place.partition.withdraw(fault, state: .failed) }
-        openLater(place.partition, by: place.spec, fault)
+        guard !fault.isShortage else { return openLater(place.partition, by: place.spec, fault) }
+        place.partition.withdraw(fault, state: .failed)
+        place.partition.shard.submit(.order(.awaitRebuild(place.partition, by: place.spec, fault)))
     }
 
     /// Has the shard open a log when it can; calls fail with a fault until then.

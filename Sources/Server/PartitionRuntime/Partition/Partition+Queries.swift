@@ -37,12 +37,11 @@ extension Partition {
         _ body: @escaping @Sendable (LogSnapshot) throws(LogError) -> Value
     ) async throws(Fault) -> Value {
         let snapshot = try snapshot()
-        let name = name
         return try await disk.readers.run { () throws(Fault) in
             do throws(LogError) {
                 return try body(snapshot)
             } catch {
-                throw Fault(error, of: name)
+                throw self.readFault(for: error)
             }
         }
     }

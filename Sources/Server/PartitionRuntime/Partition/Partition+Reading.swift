@@ -22,7 +22,8 @@ extension Partition {
     /// - Returns: No batches if `offset` is the high watermark. `nil` if the page cache lacks the
     ///   batches and the call may not block: repeat it on another thread (``onReaderThread(_:)``).
     /// - Throws: ``Faults/ErrorCode/offsetOutOfRange`` outside of the log,
-    ///   ``Faults/ErrorCode/dataLoss`` for damaged records.
+    ///   ``Faults/ErrorCode/dataLoss`` for damaged records, but ``Faults/ErrorCode/notLeader`` while
+    ///   they are being repaired from another replica.
     public func read(
         from offset: Offset, bytesMax: Int, mayBlock: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
@@ -37,13 +38,27 @@ extension Partition {
                 from: offset, bytesMax: min(bytesMax, Self.cachedReadMax),
                 verifying: disk.verifiesReads, into: memory)
         } catch {
-            throw Fault(error, of: name)
+            throw readFault(for: error)
         }
     }
 
     /// Reads whole batches like ``read(from:bytesMax:mayBlock:into:)``; a task that needs the disk
-    /// is suspended.
+    /// is suspended, also while damaged records are being repaired.
     public func read(from offset: Offset, bytesMax: Int) async throws(Fault) -> FetchedBatches {
+        while true {
+            do throws(Fault) {
+                return try await readOnce(from: offset, bytesMax: bytesMax)
+            } catch {
+                // Most repairs take one round trip. The sleep fails when the task is cancelled.
+                guard error == repairFault, withdrawal == nil,
+                    (try? await Task.sleep(for: Self.repairPause)) != nil
+                else { throw error }
+            }
+        }
+    }
+
+    private func readOnce(from offset: Offset, bytesMax: Int) async throws(Fault) -> FetchedBatches
+    {
         // Reads near the tail find their bytes in memory, which saves two thread switches.
         if let cached = try read(from: offset, bytesMax: bytesMax, mayBlock: false) {
             return cached
@@ -65,20 +80,33 @@ extension Partition {
             if let damaged = result.damagedIndex { rebuildIndex(of: damaged) }
             return result.batches
         } catch {
-            throw Fault(error, of: name)
+            throw readFault(for: error)
         }
     }
 
     /// Passes all committed records from an offset on to `body`, in order.
     ///
-    /// Blocks.
+    /// Blocks, also while damaged records are being repaired.
     ///
     /// - Returns: The offset after the last record.
     @discardableResult
     package func replay(
         from start: Offset, _ body: (Record) throws(Fault) -> Void
     ) throws(Fault) -> Offset {
-        try snapshot().replay(from: start, of: name, damagedIndex: rebuildIndex, body)
+        var next = start
+        while true {
+            do throws(Fault) {
+                return try snapshot().replay(
+                    from: next, of: name, damagedIndex: rebuildIndex, fault: readFault
+                ) { record throws(Fault) in
+                    try body(record)
+                    next = record.offset.advanced(by: 1)
+                }
+            } catch {
+                guard error == repairFault, withdrawal == nil else { throw error }
+                disk.clock.pause(UInt32(Self.repairPause / .microseconds(1)))
+            }
+        }
     }
 
     /// Runs a call on a thread that may wait for the disk.

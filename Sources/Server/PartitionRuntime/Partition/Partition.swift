@@ -60,6 +60,9 @@ public final class Partition: Sendable {
         var state = PartitionState.online
         /// Damage that was found since the log was opened.
         var found: [Damage] = []
+        /// Whether other servers have replicas, from which damage is repaired.
+        var hasCopies = false
+        var readFailures = ReadFailures()
 
         /// Whether the partition has a leader, here or elsewhere, or has failed.
         var isSettled: Bool { leadingTerm != nil || follows || refusal != nil }
@@ -366,14 +369,13 @@ public final class Partition: Sendable {
                 .subtractingReportingOverflow(max(0, count))
             found.offset = max(snapshot.logStartOffset, overflow ? .zero : Offset(back))
         case .timestamp(let timestamp):
-            let name = name
             let record = try await disk.readers.run { () throws(Fault) in
                 do throws(LogError) {
                     return try snapshot.firstRecord(
                         atOrAfter: timestamp, inflatedSizeMax: RecordBatch.openedSizeMax
                     ).map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
                 } catch {
-                    throw Fault(error, of: name)
+                    throw self.readFault(for: error)
                 }
             }
             if let record {
@@ -467,7 +469,7 @@ extension Partition {
     /// Publishes a snapshot to readers, and wakes the waiters whose offset it passes.
     ///
     /// - Parameter isSole: Whether no other server can know more committed records.
-    func publish(_ snapshot: LogSnapshot, state: PartitionState, isSole: Bool) {
+    func publish(_ snapshot: LogSnapshot, state: PartitionState, isSole: Bool, hasCopies: Bool) {
         let woken = published.withLock { published -> [any RecordsWaiter] in
             precondition(
                 snapshot.highWatermark >= published.snapshot?.highWatermark ?? .zero,
@@ -475,6 +477,7 @@ extension Partition {
             published.snapshot = snapshot
             published.state = state
             published.isSole = isSole
+            published.hasCopies = hasCopies
             guard !published.waiters.isEmpty else { return [] }
             var woken: [any RecordsWaiter] = []
             published.waiters.removeAll { entry in
@@ -487,11 +490,14 @@ extension Partition {
         for waiter in woken { waiter.wake(.success(())) }
     }
 
-    /// Records damage that was found while the log is open.
-    func note(_ damage: Damage) {
+    /// Records damage that was found while the log is open; returns whether it is new.
+    func note(_ damage: Damage) -> Bool {
         published.withLock { published in
-            guard !published.found.contains(damage), published.found.count < 1000 else { return }
+            guard !published.found.contains(damage), published.found.count < 1000 else {
+                return false
+            }
             published.found.append(damage)
+            return true
         }
     }
 

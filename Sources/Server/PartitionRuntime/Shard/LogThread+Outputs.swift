@@ -77,7 +77,7 @@ extension LogThread {
             disk.observe(.housekeepingFailed(log.partition, error))
         case .observed(let observation): disk.observe(.replica(log.partition, observation))
         case .membersChanged: log.partition.setSole(log.isSole)
-        case .committed, .changeEnded, .transferEnded, .failed: break
+        case .committed, .changeEnded, .transferEnded, .failed, .unreadable, .repaired: break
         }
     }
 

@@ -30,6 +30,8 @@ struct LogThread {
         case confirmLeadership(of: Partition)
         case deleteRecords(of: Partition, before: Offset?, then: PendingDeletion.Completion)
         case rebuildIndex(of: Partition, segment: Offset)
+        /// A read has failed in the store with this path.
+        case check(Partition, store: String)
         /// Take ownership of a log.
         case adopt(Handover)
         /// A background job has run.
@@ -44,6 +46,7 @@ struct LogThread {
         case release([Partition], because: Fault)
         case remove([ReplicaFolder])
         case openLater(Partition, by: ReplicaSpec)
+        case awaitRebuild(Partition, by: ReplicaSpec, Fault)
         case configure([GroupID], TopicSettings)
         case host(HostCommand)
         case request(HostRequest, then: @Sendable (Result<HostResponse, Fault>) -> Void)
@@ -114,8 +117,11 @@ struct LogThread {
             }
             node.now = disk.clock.time
             for command in commands { carryOut(command) }
+            // Before the turn ends, which may begin a sync of a replica that is to be rebuilt.
+            performRepairs()
             endTurn()
             checkDisk()
+            performRepairs()
         }
         let handovers = logs.map(Handover.init)
         for handover in handovers { host.remove(handover.log.partition.group, forgetting: false) }
@@ -172,6 +178,8 @@ struct LogThread {
             deleteRecords(of: partition, before: offset, then: complete)
         case .rebuildIndex(let partition, let segment):
             rebuildIndex(of: partition, segment: segment)
+        case .check(let partition, let path):
+            if log(of: partition) != nil { host.repairs.suspect(partition.group, store: path) }
         case .adopt(let handover): adopt(handover)
         case .jobEnded(let job):
             jobs.end(job)
@@ -244,6 +252,8 @@ struct LogThread {
         report(diskWatch.look(isQuiet: active.isEmpty) + host.takeReports())
         let logs = logs
         reviveLogs(of: logs)
+        let kept = host.takeKept()
+        if !kept.isEmpty { carryOut(.order(.remove(kept))) }
         if jobs.hasRoom(for: .places), disk.loss == nil {
             jobs.add(places.plan(over: logs, active: active))
         }
@@ -348,9 +358,13 @@ extension LogThread {
             for partition in partitions { release(partition, because: fault) }
         case .remove(let folders):
             // The next start removes them.
-            guard !isStopping, !host.keepsReleased else { return }
-            for folder in folders { jobs.add(FolderRemovalJob(folder: folder)) }
+            guard !isStopping else { return }
+            for folder in host.filterRemovable(folders) {
+                jobs.add(FolderRemovalJob(folder: folder))
+            }
         case .openLater(let partition, let spec): openLater(partition, by: spec)
+        case .awaitRebuild(let partition, let spec, let fault):
+            awaitRebuild(of: partition, by: spec, because: fault)
         case .configure(let groups, let settings):
             for group in groups { configure(group, settings) }
         case .host(let command): host.perform(command)
@@ -378,6 +392,7 @@ extension LogThread {
     private mutating func release(_ partition: Partition, because fault: Fault) {
         let group = partition.group
         revivals[group] = nil
+        host.repairs.forget(group)
         if let log = log(of: partition) {
             host.remove(group, forgetting: true)
             log.abandon(fault)

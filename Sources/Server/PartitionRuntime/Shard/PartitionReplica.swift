@@ -57,11 +57,12 @@ final class PartitionReplica {
     ///   withdrawn for lack of one.
     init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool = false) {
         self.spec = spec
-        self.isSucceeding = isSucceeding
+        self.isSucceeding = isSucceeding || replica.raft.isRebuilding
         self.partition = partition
         self.replica = replica
         arrivals = ArrivalWatch(replica, of: partition)
         partition.setTerm(replica.log.term)
+        if replica.raft.isRebuilding { partition.suspendForRebuild() }
     }
 
     // MARK: Appending
@@ -272,12 +273,13 @@ final class PartitionReplica {
             failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
         if isSucceeding {
             if let failure { return fail(failure) }
+            guard !replica.raft.isRebuilding else { return }
             // After a restart a follower knows less to be committed, until it hears its leader.
             guard replica.isAlone || log.highWatermark >= partition.highWatermark else { return }
             isSucceeding = false
             partition.resume(log.snapshot, state: state)
         }
-        partition.publish(log.snapshot, state: state, isSole: isSole)
+        partition.publish(log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
         if let failure { fail(failure) }
         partition.setLeading(
             inTerm: replica.isReady && failure == nil ? replica.raft.term : nil)

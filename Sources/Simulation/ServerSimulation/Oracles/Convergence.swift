@@ -63,6 +63,10 @@ struct Convergence {
         }
         for process in processes {
             try checkReplicas(of: process)
+            try expect(
+                !world.plan.repairs.damagesFiles || world.isHealed(process.machine),
+                "\(process.name) does not heal: \(process.shard.host?.repairs.failures.map(\.reason) ?? [])"
+            )
             let open = process.control.unanswered
             try expect(open.isEmpty, "\(process.name) does not reply to \(open)")
         }

@@ -46,6 +46,8 @@ final class MetadataHistory {
                 try take(entry, at: record.offset.rawValue, of: process)
             }
         } catch {
+            // Other servers have the events.
+            guard !process.machine.isDamaged else { return }
             timeline.fail("the metadata log of \(process.name) cannot be read: \(error)")
         }
     }

@@ -42,9 +42,13 @@ struct ServersPlan {
     let probesCopies: Bool
     /// Whether servers find each other by gossip too.
     let hasGossip: Bool
+    let repairs: RepairPlan
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, serverCount wanted: Int?) {
+        // A generator of its own leaves the other draws of a seed as they are.
+        var aside = random
+        aside = SplitMix64(seed: ~aside.next())
         let drawn = random.pick([1, 1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6])
         serverCount = wanted ?? drawn
         isStandalone = random.happens(percent: serverCount == 1 ? 60 : 10)
@@ -75,7 +79,9 @@ struct ServersPlan {
         probesCutLink = random.happens(percent: 15)
         probesCopies = random.happens(percent: 8)
         hasGossip = random.happens(percent: 80)
-        acts = Self.drawActs(&random, during: busy, around: idle)
+        repairs = RepairPlan(&aside, serverCount: serverCount)
+        acts = repairs.acts(
+            with: Self.drawActs(&random, during: busy, around: idle), &aside, duration: duration)
     }
 
     /// A client's delay, extended to the end of the idle time if it ends within that.
@@ -90,7 +96,8 @@ struct ServersPlan {
         let share = random.pick([25, 45, 70])
         let acts = PlannedFault<ActKind>.draw(&random, duration: busy, countMax: 400) {
             kind, random in
-            random.happens(percent: share) ? kind.interval / random.pick([1, 1, 3]) : nil
+            guard kind != .damage else { return nil }
+            return random.happens(percent: share) ? kind.interval / random.pick([1, 1, 3]) : nil
         }
         return acts.map { act in
             var act = act

@@ -75,9 +75,9 @@ final class ControlThread {
         then reply: @escaping Completion<[UInt8]>
     ) {
         guard kind != ReportCall.kind.rawValue else {
-            var report = ServerReport(time: process.time.wall.rawValue)
-            report.topicDefaults = process.machine.topicDefaults.entries
-            return reply(.success(ReportCall.Response(report).encoded))
+            return process.shard.ask(.listLeaderships) { [process] result in
+                reply(result.map { ReportCall.Response(process.report($0)).encoded })
+            }
         }
         let counted = count("call \(kind)", reply)
         submit { $0.answer(kind: kind, payload: payload, from: caller, reply: counted) }

@@ -117,7 +117,11 @@ final class CoordinatorHost {
             node.finishReplay(
                 logEnd: end, logSize: Int(log.size), at: time, hasTopic: hasTopic, into: &effects)
         } catch {
-            return process.timeline.fail("\(process.name) cannot load groups: \(error)")
+            guard process.machine.isDamaged else {
+                return process.timeline.fail("\(process.name) cannot load groups: \(error)")
+            }
+            process.shard.perform(.host(.check(group)))
+            return process.after(100) { [self] in review(group) }
         }
         if !process.machine.isLost {
             process.world.offsets.check(

@@ -79,6 +79,15 @@ final class ServerProcess {
         }
     }
 
+    /// The server's report on itself, with the response of its replicas.
+    func report(_ replicas: HostResponse) -> ServerReport {
+        var report = ServerReport(
+            time: time.wall.rawValue, disk: machine.isDiskFull ? .full : .hasRoom,
+            leaderships: replicas.leaderships, failures: replicas.failures)
+        report.topicDefaults = machine.topicDefaults.entries
+        return report
+    }
+
     // MARK: Starting
 
     /// Opens the journal and the metadata log, and starts the threads.
@@ -129,7 +138,7 @@ final class ServerProcess {
     // MARK: Ending
 
     /// Hands the leaderships over, makes everything durable and ends.
-    func stop(downFor pause: Int64) {
+    func stop(downFor pause: Int64, then afterwards: @escaping () -> Void = {}) {
         control.request("hand over") { node, done in
             node.leaders.handOver(within: 2000, then: done)
         } reply: { [self] (_: Result<Void, Fault>) in
@@ -138,6 +147,7 @@ final class ServerProcess {
                 control.stop()
                 shard.close()
                 world.crash(machine, .kill, downFor: pause)
+                afterwards()
             }
         }
     }

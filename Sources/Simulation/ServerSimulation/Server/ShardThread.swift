@@ -19,6 +19,13 @@ final class ShardThread {
     /// A command of the control plane; while it is not due, the others wait behind it.
     private typealias Order = (isDue: (ReplicaHost) -> Bool, run: (ReplicaHost) -> Void)
 
+    /// A replica to open once the disk has room, and once its rebuild has begun if it needs one.
+    private struct Revival {
+        var spec: ReplicaSpec
+        var awaitsRebuild = false
+        var setsAside = false
+    }
+
     private(set) var host: ReplicaHost?
 
     private unowned let process: ServerProcess
@@ -26,8 +33,8 @@ final class ShardThread {
     private var backlog: Deque<Order> = []
     /// The groups whose release is commanded and not done.
     private var releasing: Set<GroupID> = []
-    /// The replicas to open once the disk has room.
-    private var revivals: [ReplicaSpec] = []
+    /// The replicas that are not open.
+    private var revivals: [Revival] = []
     /// The journal's records for replicas that are not open.
     private var records: [GroupID: HardStateRecord] = [:]
     private var round: SyncRound?
@@ -49,7 +56,7 @@ final class ShardThread {
 
     /// Opens the journal of votes.
     func open() throws(Fault) {
-        let journal = try process.directory.openJournal(isAlone: !process.hasPeers) { error, _ in
+        let journal = try process.directory.openJournal(now: process.time.wall) { error, _ in
             process.timeline.fail("the journal of \(process.name) is damaged: \(error)")
         }
         var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
@@ -72,6 +79,8 @@ final class ShardThread {
         if let folder = spec.folder {
             world.replicas.checkOpening(of: folder, spec.name, at: process)
         }
+        var spec = spec
+        spec.termsMax = world.plan.repairs.termsMax
         return try spec.open(
             in: process.directory, record: records[spec.group], now: process.time.wall,
             seed: process.random.next())
@@ -86,28 +95,38 @@ final class ShardThread {
             // After a failure each replica makes its own folder, or fails too.
             if areNew { try? process.directory.make(specs.compactMap(\.folder)) }
             for spec in specs {
-                if let replica = openPartition(spec) {
+                switch openPartition(Revival(spec: spec)) {
+                case .success(let replica):
                     submit { $0.add(replica, spec, for: ReplicaCallers(spec)) }
-                } else {
-                    order { [self] _ in revivals.append(spec) }
+                case .failure(let fault):
+                    order { [self] in keep(Revival(spec: spec), after: fault, at: $0) }
                 }
             }
             resume()
         }
     }
 
-    /// Opens a partition; `nil` after a planned fault of the disk.
-    private func openPartition(_ spec: ReplicaSpec) -> Replica? {
+    /// Opens a log; only a planned fault of the disk may prevent that.
+    private func openPartition(_ revival: Revival) -> Result<Replica, Fault> {
         do throws(Fault) {
-            return try openReplica(spec)
+            if revival.setsAside { try revival.spec.setAside(in: process.directory) }
+            return .success(try openReplica(revival.spec))
         } catch {
-            if process.isAlive, error.code != .diskFull, !process.machine.isLost,
-                !process.machine.isDiskFailing
+            let machine = process.machine
+            if process.isAlive, error.code != .diskFull, !machine.isLost, !machine.isDiskFailing,
+                !machine.isDamaged
             {
-                process.timeline.fail("\(process.name) cannot open \(spec.name): \(error)")
+                process.timeline.fail("\(process.name) cannot open \(revival.spec.name): \(error)")
             }
-            return nil
+            return .failure(error)
         }
+    }
+
+    private func keep(_ revival: Revival, after fault: Fault, at host: ReplicaHost) {
+        var revival = revival
+        revival.awaitsRebuild = fault.code != .diskFull && process.hasPeers
+        revivals.append(revival)
+        if revival.awaitsRebuild { host.repairs.noteUnopened(revival.spec.group, because: fault) }
     }
 
     // MARK: Commands
@@ -160,7 +179,7 @@ final class ShardThread {
             order {
                 $0.mayDiscard()
             } run: { [self] host in
-                for folder in folders where !host.keepsReleased {
+                for folder in host.filterRemovable(folders) {
                     process.after(3 * process.diskTime()) { [self] in remove(folder) }
                 }
             }
@@ -173,7 +192,8 @@ final class ShardThread {
 
     private func release(_ group: GroupID, from host: ReplicaHost) {
         releasing.remove(group)
-        revivals.removeAll { $0.group == group }
+        revivals.removeAll { $0.spec.group == group }
+        host.repairs.forget(group)
         guard let callers = host.node.replica(of: group)?.callers else { return }
         process.trace("releases \(callers.spec.name)")
         if let folder = callers.spec.folder, !host.keepsReleased {
@@ -196,8 +216,8 @@ final class ShardThread {
     }
 
     private func configure(_ group: GroupID, _ settings: TopicSettings, at host: ReplicaHost) {
-        for place in revivals.indices where revivals[place].group == group {
-            revivals[place].configure(settings)
+        for place in revivals.indices where revivals[place].spec.group == group {
+            revivals[place].spec.configure(settings)
         }
         host.node.replica(of: group)?.callers?.spec.configure(settings)
         // A real server only logs the failure too; the end of the run checks the settings.
@@ -205,7 +225,10 @@ final class ShardThread {
     }
 
     func ask(_ request: HostRequest, then completion: @escaping Completion<HostResponse>) {
-        order { host in completion(Result { () throws(Fault) in try host.respond(to: request) }) }
+        let respond = { (host: ReplicaHost) in
+            completion(Result { () throws(Fault) in try host.respond(to: request) })
+        }
+        if case .listLeaderships = request { submit(respond) } else { order(respond) }
     }
 
     func append(
@@ -256,7 +279,9 @@ final class ShardThread {
             nextLook = now + 1000
             look(at: host)
         }
+        performRepairs(of: host)
         endTurn(host)
+        performRepairs(of: host)
         timer.set(after: min(host.node.idleMilliseconds, nextLook - now)) { [self] in turn() }
     }
 
@@ -308,6 +333,7 @@ final class ShardThread {
         guard let callers = replica.callers else { return }
         let term = replica.isReady && replica.log.failure == nil ? replica.raft.term : nil
         if replica.group == .metadata {
+            guard !replica.raft.isRebuilding else { return }
             let snapshot = replica.log.snapshot
             world.history.read(snapshot, of: process)
             process.control.publish(snapshot)
@@ -335,6 +361,10 @@ final class ShardThread {
             process.timeline.mark(.diskWasFull)
             callers.refuseQueued(Self.diskFull)
         case .observed(.installedSnapshot): process.timeline.mark(.snapshotInstalled)
+        case .observed(.halted), .observed(.lostEntries):
+            process.trace("\(callers.spec.name): \(event)")
+            guard !process.machine.isDamaged, !process.machine.isLost else { return }
+            process.timeline.fail("\(replica.name) has sound files, and \(event)")
         case .roleChanged, .membersChanged, .failed: process.trace("\(callers.spec.name): \(event)")
         default: break
         }
@@ -352,22 +382,73 @@ final class ShardThread {
         if capacity != reported.capacity { report(.capacity(capacity)) }
         reported = (isFull, capacity)
         if host.node.awakeCount == 0, process.hasPeers { process.timeline.mark(.allQuiet) }
+        let kept = host.takeKept()
+        if !kept.isEmpty { perform(.remove(kept)) }
+        if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         for replica in host.node.sortedReplicas where !replica.isSyncing {
             guard let failure = replica.log.failure, let callers = replica.callers else { continue }
+            let isPlanned = process.machine.isDamaged || process.machine.isDiskFailing
+            if !failure.isPassing, replica.hasCopies, isPlanned { continue }
             guard failure.isPassing, callers.spec.folder != nil else {
                 return restart(because: failure)
             }
-            host.remove(replica.group, forgetting: false)
-            callers.abandon()
-            revivals.append(callers.spec)
+            close(replica, at: host)
         }
-        guard !isFull else { return }
-        revivals.removeAll { spec in
-            records[spec.group] = host.node.journal.record(of: spec.group)
-            guard let replica = openPartition(spec) else { return false }
-            process.timeline.mark(.logReopened)
-            host.add(replica, spec, for: ReplicaCallers(spec))
-            return true
+        if !isFull { revive(at: host) }
+    }
+
+    private func close(_ replica: Replica, at host: ReplicaHost) {
+        guard let callers = replica.callers else { return }
+        host.remove(replica.group, forgetting: false)
+        callers.abandon()
+        revivals.append(Revival(spec: callers.spec))
+    }
+
+    private func revive(at host: ReplicaHost) {
+        let due = revivals.filter { !$0.awaitsRebuild }
+        revivals.removeAll { !$0.awaitsRebuild }
+        for revival in due {
+            records[revival.spec.group] = host.node.journal.record(of: revival.spec.group)
+            switch openPartition(revival) {
+            case .success(let replica):
+                process.timeline.mark(.logReopened)
+                host.add(replica, revival.spec, for: ReplicaCallers(revival.spec))
+            case .failure(let fault): keep(revival, after: fault, at: host)
+            }
+        }
+    }
+
+    // MARK: Repairs
+
+    private func scrub(_ host: ReplicaHost) {
+        for replica in host.node.sortedReplicas where !replica.raft.hasFailed {
+            for path in replica.damagedStores { host.repairs.suspect(replica.group, store: path) }
+        }
+    }
+
+    private func performRepairs(of host: ReplicaHost) {
+        for work in host.repairs.takeWork() where process.isAlive {
+            switch work {
+            case .check(let check):
+                process.after(process.diskTime()) { [self] in
+                    let result = check.segment.run()
+                    submit { $0.repairs.end(check, result) }
+                }
+            case .rebuild(let group, let members):
+                if let replica = host.node.replica(of: group) { close(replica, at: host) }
+                for place in revivals.indices where revivals[place].spec.group == group {
+                    revivals[place].spec.formerMembers = members
+                    (revivals[place].awaitsRebuild, revivals[place].setsAside) = (false, true)
+                }
+            case .removeAside(let group):
+                // Only a stopped disk fails here, and the next start tries again.
+                try? host.node.replica(of: group)?.callers?.spec.removeAside(in: process.directory)
+            case .event(let group, let event):
+                process.trace("\(host.node.replica(of: group)?.name ?? "\(group)"): \(event)")
+                if event == .repaired { process.timeline.mark(.rangeRepaired) }
+                guard event == .rebuilt else { continue }
+                process.timeline.mark(group == .metadata ? .metadataRebuilt : .replicaRebuilt)
+            }
         }
     }
 

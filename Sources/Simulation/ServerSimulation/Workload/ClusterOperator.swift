@@ -70,12 +70,15 @@ final class ClusterOperator {
         }
     }
 
-    func join(_ random: inout SplitMix64) {
+    /// Starts a new server; returns whether there is a machine for one.
+    @discardableResult
+    func join(_ random: inout SplitMix64) -> Bool {
         guard state.clusterID != nil, world.machines.count(where: \.isWanted) < 6,
             let machine = world.machines.first(where: { !$0.isWanted && !$0.isLost })
-        else { return }
+        else { return false }
         machine.replaceDisk(seed: random.next())
         world.switchOn(machine)
+        return true
     }
 
     /// Restarts the servers one after the other, without a limit of the feature level.
@@ -102,6 +105,7 @@ final class ClusterOperator {
             && numbers == world.running.map(\.number).sorted()
             && world.running.allSatisfy { process in
                 process.isReady && !process.coordinators.isMoving
+                    && process.shard.host?.repairs.failures.isEmpty == true
                     && process.control.node?.view.state.servers.map(\.number) == numbers
             }
     }
@@ -156,6 +160,11 @@ final class ClusterOperator {
             world.records.noteLoss(of: group, from: kept.max() ?? .zero)
             world.offsets.noteLoss(of: group)
         }
+        // The deletion of a topic may be lost with the servers, so that the topic comes back.
+        for replica in survivors.flatMap({ $0.shard.host?.node.sortedReplicas ?? [] })
+        where replica.group != .metadata && state.placement(of: replica.group) == nil {
+            world.records.noteLoss(of: replica.group, from: replica.log.highWatermark)
+        }
         for victim in victims {
             victim.machine.isLost = true
             victim.machine.isWanted = false
@@ -168,12 +177,15 @@ final class ClusterOperator {
     /// Carries drains and recoveries through, twice a second.
     func keepUp() {
         timeline.after(500) { [self] in keepUp() }
-        let dead = world.deadServers
+        // A damaged store comes back as its successor, without an operator.
+        let dead = world.plan.repairs.damagesFiles ? [] : world.deadServers
         if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {
             return recover(without: lost.union(dead))
         }
         let hasOpen = state.servers.contains { $0.mode == .open && !dead.contains($0.number) }
         for server in state.servers {
+            // The controller removes a server whose store was replaced because of damage.
+            if state.servers.contains(where: { $0.store == server.store.successor }) { continue }
             let isDead = dead.contains(server.number)
             if server.mode == .draining, isDead || hasOpen {
                 guard isDue("remove \(server.number)", every: 1000) else { continue }

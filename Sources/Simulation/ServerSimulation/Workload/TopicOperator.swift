@@ -30,12 +30,14 @@ struct TopicOperator {
     /// A value that hardly any other request has, so that a change names its cause.
     private mutating func value(of name: String) -> String {
         let salt = random.pick(0...499)
+        // A damaged replica must not become the only one.
+        let few = world.plan.repairs.damagesFiles ? "3" : nil
         return switch name {
         case "retention.ms":
             random.pick(["-1", "\(500 + salt)", "\(1500 + salt)", "\(3_600_000 + salt)"])
         case "retention.bytes": random.pick(["-1", "-1", "\(300 + salt)"])
         case "segment.ms": "\(1000 + salt)"
-        case "replicas": random.pick(["auto", "1", "2", "3", "5"])
+        case "replicas": random.pick(["auto", few ?? "1", few ?? "2", "3", "5"])
         case "durability":
             world.plan.relaxesDurability ? random.pick(["fsync", "os", "interval(200)"]) : "fsync"
         default: "\(100_000 + salt)"
@@ -55,9 +57,10 @@ struct TopicOperator {
         for name in ["retention.ms", "segment.ms", "durability"] where random.happens(percent: 40) {
             settings.append(TopicOverride(name: name, value: value(of: name)))
         }
-        let replicas: ReplicaCount = random.pick([
-            .auto, .auto, .auto, .fixed(1), .fixed(2), .fixed(3),
-        ])
+        let replicas: ReplicaCount = random.pick(
+            [
+                .auto, .auto, .auto, .fixed(1), .fixed(2), .fixed(3),
+            ].map { world.machines.contains(where: \.isDamaged) ? .auto : $0 })
         request("create \(name)") { [settings] node, done throws(Fault) in
             try node.topics.create(
                 name, partitionCount: count, settings: settings, replicas: replicas, then: done)

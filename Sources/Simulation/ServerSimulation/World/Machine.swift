@@ -33,6 +33,8 @@ final class Machine {
     var isDiskFull = false
     /// Whether a write or a sync may have failed since the last restart by an operator.
     var isDiskFailing = false
+    /// Whether files were damaged, and have not been seen healed since.
+    var isDamaged = false
     /// The crash that follows when the disk stops.
     var plannedCrash: Crash?
     var losesPowerAfterRemoval = false

@@ -36,6 +36,7 @@ struct ServersRun {
         timeline.trace("the faults end")
         world.isCalm = true
         Chaos.end(in: world)
+        if plan.repairs.probesHealth { probeHealth() }
         comeToRest()
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
@@ -80,6 +81,9 @@ struct ServersRun {
         var random = SplitMix64(seed: act.seed)
         var topics = TopicOperator(world: world, random: random)
         switch act.kind {
+        case .damage:
+            var damage = FileDamage(world: world, random: random)
+            damage.cause()
         case .create: topics.create()
         case .configure: topics.configure(count: 1)
         case .configureAtOnce: topics.configure(count: 3)
@@ -102,12 +106,12 @@ struct ServersRun {
 
     /// Runs until a check passes, and fails if it does not within a time.
     private func wait(
-        atMost limit: Int64, _ phase: String,
+        atMost limit: Int64, _ phase: String, every pause: Int64 = 500,
         for check: (Convergence) throws(Convergence.Difference) -> Void
     ) {
         let deadline = timeline.now + limit
         while timeline.failure == nil {
-            timeline.run(until: timeline.now + 500)
+            timeline.run(until: timeline.now + pause)
             do throws(Convergence.Difference) {
                 return try check(Convergence(world))
             } catch {
@@ -126,6 +130,23 @@ struct ServersRun {
             try convergence.checkRest()
         }
         if timeline.failure == nil { Convergence(world).checkContent() }
+    }
+
+    private func probeHealth() {
+        // The last restarts and requests of the operators have to end first.
+        timeline.run(until: timeline.now + 3000)
+        if plan.repairs.joinsFirst || !cluster.isIdle { comeToRest() }
+        guard world.history.state.clusterID != nil, timeline.failure == nil else { return }
+        if plan.repairs.joinsFirst {
+            let count = world.history.state.servers.count
+            guard cluster.join(&world.random) else { return }
+            wait(atMost: Self.calmMax, "after a join", every: 20) {
+                _ throws(Convergence.Difference) in
+                guard world.history.state.servers.count == count else { return }
+                throw Convergence.Difference(text: "the new server is not admitted")
+            }
+        }
+        HealthProbe(world: world).run()
     }
 
     /// Starts a copy of one server, or copies of several under another cluster name; no member may lose

@@ -116,7 +116,12 @@ final class World {
                 membership = StoreMembership(
                     cluster: directory.storeID, server: ClusterState.founder)
             }
-            try launch(on: machine, directory, membership)
+            do throws(Fault) {
+                try launch(on: machine, directory, membership)
+            } catch  where machine.isDamaged && DamagedStore(directory).explains(error) {
+                timeline.trace("\(machine.name) joins anew: \(error)")
+                askForAdmission(of: machine, directory, isDamaged: true)
+            }
         }
     }
 
@@ -156,11 +161,15 @@ final class World {
         crash(machine, .kill, downFor: 300)
     }
 
-    private func askForAdmission(of machine: Machine, _ directory: DataDirectory) {
+    private func askForAdmission(
+        of machine: Machine, _ found: DataDirectory, isDamaged: Bool = false
+    ) {
+        let directory = isDamaged ? DamagedStore(found).successor : found
         let store = directory.storeID
         var isOver = false
         let finish: Completion<[UInt8]> = { [self] result in
-            guard !isOver, machine.store == store, machine.process == nil, machine.isWanted else {
+            guard !isOver, machine.store == found.storeID, machine.process == nil, machine.isWanted
+            else {
                 return
             }
             isOver = true
@@ -170,10 +179,15 @@ final class World {
                 let own = state.servers.first(where: { $0.store == store })
             else { return timeline.after(random.time(100...700)) { [self] in start(machine) } }
             attempt(on: machine) { () throws(Fault) in
+                let admitted = StoreMembership(cluster: cluster, server: own.number)
+                if isDamaged {
+                    timeline.mark(.storeReplaced)
+                    try DamagedStore(found).replace()
+                    machine.store = store
+                    try directory.write(admitted)
+                }
                 // An earlier request of this machine may have been granted meanwhile.
-                let membership =
-                    try directory.readMembership()
-                    ?? StoreMembership(cluster: cluster, server: own.number)
+                let membership = try directory.readMembership() ?? admitted
                 try launch(on: machine, directory, membership, admission: state)
             }
         }

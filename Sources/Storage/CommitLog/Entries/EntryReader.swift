@@ -193,6 +193,18 @@ public struct EntryReader: Sendable {
         return nil
     }
 
+    /// The term of an entry, or of the one before the first, from the frames; `nil` if it is unreadable.
+    ///
+    /// For entries that are older than the ``TermHistory``.
+    package func term(at index: LogIndex) throws(LogError) -> Term? {
+        guard index < firstIndex else {
+            return try find(index).flatMap { $0.frame.index == index ? $0.frame.term : nil }
+        }
+        var walk = EnvelopeWalk(segment(0), from: UInt64(StoreHeader.size))
+        guard let frame = try walk.next(), frame.kind == .head else { return nil }
+        return try walk.payload(of: frame).flatMap { TermHistory($0[...])?.term(at: index) }
+    }
+
     /// The offset after an entry, which is the base offset of the next one.
     func endOffset(at index: LogIndex, nextOffset: Offset) throws(LogError) -> Offset {
         guard index < lastIndex else { return nextOffset }

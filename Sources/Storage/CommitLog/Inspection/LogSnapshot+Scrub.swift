@@ -28,10 +28,26 @@ extension LogSnapshot {
     public func scrub(
         from cursor: ScrubCursor?, bytesMax: UInt64
     ) throws(LogError) -> ScrubStep {
+        try scrub(closed, from: cursor, bytesMax: bytesMax)
+    }
+
+    /// Verifies like ``scrub(from:bytesMax:)``, the active segment too.
+    ///
+    /// If a replica's log is truncated meanwhile, its end may be taken for damage.
+    package func scrubAll(
+        from cursor: ScrubCursor?, bytesMax: UInt64
+    ) throws(LogError) -> ScrubStep {
+        try scrub(closed + [active], from: cursor, bytesMax: bytesMax)
+    }
+
+    private func scrub(
+        _ segments: [Segment], from cursor: ScrubCursor?, bytesMax: UInt64
+    ) throws(LogError) -> ScrubStep {
         var step = ScrubStep(next: nil, byteCount: 0, damages: [])
         // If retention has removed the segment, continue with the next one.
-        let first = closed.firstIndex { $0.baseOffset >= cursor?.segment ?? .zero } ?? closed.count
-        for segment in closed[first...] {
+        let first =
+            segments.firstIndex { $0.baseOffset >= cursor?.segment ?? .zero } ?? segments.count
+        for segment in segments[first...] {
             let start =
                 segment.baseOffset == cursor?.segment
                 ? cursor?.position ?? UInt64(StoreHeader.size) : UInt64(StoreHeader.size)
@@ -54,11 +70,25 @@ extension LogSnapshot {
         let scanner = StoreScanner(
             segment.store, group: segment.header.group, salt: segment.header.salt, from: start,
             end: segment.size)
+        func note(_ reason: String, at position: UInt64) {
+            step.damages.append(
+                Damage(offsets: 0..<0, path: segment.store.path, position: position, reason: reason)
+            )
+        }
+        if start == UInt64(StoreHeader.size) {
+            guard segment.store.isInPlace else {
+                throw .file(FileError(.read, segment.store.path, code: 0, reason: .replaced))
+            }
+            if try onDisk({ () throws(FileError) in try segment.isHeaderDamaged }) {
+                note("the header is damaged", at: 0)
+            }
+        }
         var expected: Offset?
         while scanner.position < segment.size, step.byteCount < bytesMax {
             let before = scanner.position
             switch try onDisk({ () throws(FileError) in try scanner.next() }) {
             case .end:
+                note("zeros in place of frames", at: before)
                 return segment.size
             case .frame(let frame):
                 expected = frame.endOffset

@@ -78,7 +78,7 @@ extension Log {
             }
             let length = UInt64(FrameHeader.size + batch.count)
             let size = active.size + run.byteCount
-            if run.nextOffset > active.baseOffset, regions.isEmpty,
+            if run.nextOffset > active.baseOffset, !awaitsRewrite,
                 size + length > UInt64(settings.segmentSizeMax) || segmentIsOld(now)
             {
                 try write(run)
@@ -211,7 +211,7 @@ extension Log {
     /// Closes the active segment if it has records and is older than the settings allow, or if all
     /// its records have expired.
     public func rollIfOld(now: Timestamp) throws(LogError) {
-        guard state == .open, nextOffset > active.baseOffset, regions.isEmpty,
+        guard state == .open, nextOffset > active.baseOffset, !awaitsRewrite,
             segmentIsOld(now) || activeSegmentIsExpired(now)
         else { return }
         try roll(now: now)

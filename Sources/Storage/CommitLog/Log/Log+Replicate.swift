@@ -52,7 +52,7 @@ extension Log {
         clock = now
         // All entries go to one segment, so that a single write succeeds or fails.
         let length = entries.reduce(UInt64(0)) { $0 + UInt64($1.size) }
-        if nextOffset > active.baseOffset, regions.isEmpty,
+        if nextOffset > active.baseOffset, !awaitsRewrite,
             active.size + length > UInt64(settings.segmentSizeMax) || segmentIsOld(now)
         {
             try roll(now: now)

@@ -71,7 +71,7 @@ extension Log {
         // Only a checkpoint proves that the last segment exists: without one, recovery could not
         // tell a lost store from one that was never created.
         let isNew =
-            !active.isEmpty && lastCheckpoint?.segment != active.baseOffset && regions.isEmpty
+            !active.isEmpty && lastCheckpoint?.segment != active.baseOffset && !awaitsRewrite
         if checkpointIsDue || isNew || bytesSinceCheckpoint >= settings.checkpointInterval {
             checkpoint = try prepareCheckpoint(isClean: false)
         }
@@ -80,11 +80,11 @@ extension Log {
             stores: unsyncedStores + [active.store],
             directory: directoryIsUnsynced ? directory : nil, fileSystem: fileSystem,
             checkpoint: checkpoint, checkpointFile: checkpointFile,
-            producers: regions.isEmpty ? checkpoint.flatMap(producerSnapshot) : nil,
+            producers: awaitsRewrite ? nil : checkpoint.flatMap(producerSnapshot),
             home: directory, index: lastIndex,
             offset: nextOffset, closedStoreCount: unsyncedStores.count,
             truncationCount: truncationCount,
-            termHistory: regions.isEmpty ? checkpoint.flatMap { termHistoryToWrite(for: $0) } : nil)
+            termHistory: awaitsRewrite ? nil : checkpoint.flatMap { termHistoryToWrite(for: $0) })
         directoryIsUnsynced = false
         markIsUnsynced = false
         unsyncedBytes = 0
@@ -175,10 +175,10 @@ extension Log {
         state = .closed
         guard let checkpointFile else { return }
         try onDisk { () throws(FileError) in
-            if regions.isEmpty, let producers = producerSnapshot(for: checkpoint) {
+            if !awaitsRewrite, let producers = producerSnapshot(for: checkpoint) {
                 try Self.write(producers, in: directory, on: fileSystem)
             }
-            if regions.isEmpty, let termHistory = termHistoryToWrite(for: checkpoint) {
+            if !awaitsRewrite, let termHistory = termHistoryToWrite(for: checkpoint) {
                 try Self.write(termHistory, termHistoryIn: directory, on: fileSystem)
             }
             try Self.write(checkpoint, to: checkpointFile)
@@ -310,7 +310,7 @@ extension Log {
         checkpointSequence += 1
         checkpointIsDue = false
         bytesSinceCheckpoint = 0
-        guard regions.isEmpty else { return heldCheckpoint() }
+        guard !awaitsRewrite else { return heldCheckpoint() }
         vouchedIndex = max(vouchedIndex, nextIndex)
         return Checkpoint(
             sequence: checkpointSequence, group: group, isClean: isClean,

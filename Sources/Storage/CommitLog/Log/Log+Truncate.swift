@@ -16,7 +16,9 @@ extension Log {
         precondition(index >= commitIndex, "entry \(index.next) is committed: \(commitIndex)")
         precondition(index.next >= firstIndex, "entry \(index.next) is gone")
         let cut = try place(behind: index)
-        if vouchedIndex > index.next, let region = regions.first, region.first <= index {
+        if vouchedIndex > index.next, let region = regions.first(where: { !$0.isLate }),
+            region.first <= index
+        {
             // A lower checkpoint would drop the evidence that the damaged entries existed.
             throw .damaged(damage(of: region))
         }

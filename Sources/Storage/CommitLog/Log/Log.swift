@@ -62,6 +62,8 @@ public final class Log {
     public internal(set) var truncationCount: UInt64 = 0
     /// Ranges of damaged entries that other replicas have to supply.
     var regions: [DamagedRegion]
+    /// The number of writes into damaged ranges since the log was opened.
+    var rewriteCount: UInt64 = 0
     /// Offset ranges that cannot be read.
     var damages: [Damage]
     /// The value of ``truncationCount`` after the last reset.

@@ -93,10 +93,12 @@ struct ProducerRecovery {
         guard let segment = segments.first(where: { $0.baseOffset >= snapshot.segment }) else {
             return false
         }
-        // If retention removed the segment, the snapshot covers all records in it.
+        // If retention removed the segment, the snapshot has to cover all records in it: an outdated
+        // sequence number would have the producer's next batch refused.
         return segment.baseOffset == snapshot.segment
             ? snapshot.position <= segment.size
             : segment.header.baseIndex >= snapshot.nextIndex
+                && segment.baseOffset == snapshot.nextOffset
     }
 
     private func replay(

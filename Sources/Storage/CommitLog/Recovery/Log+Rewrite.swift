@@ -24,7 +24,7 @@ public struct DamagedEntries: Sendable, Equatable {
 }
 
 extension Log {
-    /// The ranges of entries that cannot be read, ascending.
+    /// The ranges of entries that recovery could not read, ascending.
     ///
     /// They count as part of the log. If the log is read-only, they cannot be rewritten one by one;
     /// only ``reset(after:term:offset:configuration:now:)`` recovers it.
@@ -35,7 +35,7 @@ extension Log {
                     first: firstIndex, last: max(firstIndex, lastIndex), termsAreKnown: false)
             ]
         }
-        return regions.map {
+        return regions.filter { !$0.isLate }.map {
             DamagedEntries(first: $0.first, last: $0.last, termsAreKnown: $0.termsAreKnown)
         }
     }
@@ -56,22 +56,29 @@ extension Log {
         let number = segments.firstIndex { $0.baseOffset == region.segment }
         guard let number, index == region.first, entry.baseOffset == region.offset,
             entry.endOffset <= region.endOffset,
-            index != region.last || entry.endOffset == region.endOffset
+            index != region.last || entry.endOffset == region.endOffset,
+            !region.isLate || region.start + UInt64(entry.size) <= region.end
         else {
             throw .unusable(
                 path: directory, reason: "has no place for entry \(index) yet, or for this one")
         }
+        try rewriting { () throws(FileError) in try put(entry, into: place, number) }
+        regions[place].first = index.next
+        regions[place].offset = entry.endOffset
+        if index == region.last { try finish(place, number) }
+        noteDamages()
+    }
+
+    /// Runs a write into a damaged range; the log fails with it, unless the disk is full.
+    func rewriting(_ write: () throws(FileError) -> Void) throws(LogError) {
+        rewriteCount += 1
         do throws(FileError) {
-            try put(entry, into: place, number)
+            try write()
         } catch {
             if error.reason == .noSpace { throw .diskFull(error) }
             state = .failed(error)
             throw .failed(error)
         }
-        regions[place].first = index.next
-        regions[place].offset = entry.endOffset
-        if index == region.last { try finish(place, number) }
-        noteDamages()
     }
 
     /// Writes an entry's frame at the start of a region and syncs it.
@@ -106,15 +113,12 @@ extension Log {
         let segment = segments[number]
         do throws(FileError) {
             if region.start < region.end {
-                let rest = region.end - region.start
-                if region.end == segment.size {
+                if region.end == segment.size, !region.isLate {
                     try segment.store.truncate(to: region.start)
                     try segment.store.sync()
                     try setSize(of: number, to: region.start)
-                } else if rest % UInt64(FrameHeader.size) == 0 {
-                    let count = Int(rest) / FrameHeader.size
-                    try segment.store.write(marks(count, behind: region, segment), at: region.start)
-                    try segment.store.sync()
+                } else if region.isLate || region.holdsWholeMarks {
+                    try fill(region, of: segment)
                 } else {
                     try replace(region.start..<region.end, of: number, with: [])
                 }
@@ -124,14 +128,18 @@ extension Log {
             state = .failed(error)
             throw .failed(error)
         }
-        guard regions.isEmpty else { return }
+        guard !region.isLate, !awaitsRewrite else { return }
         termHistory = try recoverTermHistory()
         resumeStarts()
         try recoverProducers()
         checkpointIsDue = true
     }
 
-    private func marks(_ count: Int, behind region: DamagedRegion, _ segment: Segment) -> [UInt8] {
+    /// Overwrites a region without entries with marks, and syncs it.
+    func fill(_ region: DamagedRegion, of segment: Segment) throws(FileError) {
+        guard region.holdsWholeMarks else {
+            throw FileError(.write, segment.store.path, code: 0, reason: .inputOutput)
+        }
         let mark = FrameHeader(
             kind: .mark, payloadLength: 0, recordCount: 0, group: group, salt: segment.header.salt,
             index: region.last, term: termHistory.term(at: region.last) ?? .zero,
@@ -139,7 +147,10 @@ extension Log {
             payloadChecksum: 0)
         var bytes = [UInt8](repeating: 0, count: FrameHeader.size)
         unsafe bytes.withUnsafeMutableBytes { unsafe mark.write(to: $0) }
-        return Array(repeatElement(bytes, count: count).joined())
+        let count = Int(region.end - region.start) / FrameHeader.size
+        try segment.store.write(
+            Array(repeatElement(bytes, count: count).joined()), at: region.start)
+        try segment.store.sync()
     }
 
     // MARK: Segments

@@ -20,6 +20,11 @@ struct DamagedRegion: Sendable, Equatable {
     var endOffset: Offset
     /// Whether the terms of all entries are known from their frame headers or their neighbours.
     var termsAreKnown: Bool
+    /// Whether the damage was found after the log was opened.
+    var isLate = false
+
+    /// Whether marks can fill its bytes exactly.
+    var holdsWholeMarks: Bool { (end - start) % UInt64(FrameHeader.size) == 0 }
 }
 
 extension LogRecovery {
@@ -69,11 +74,12 @@ extension LogRecovery {
 
     /// Whether the neighbours of a gap leave only one possible term, or all its frame headers are
     /// valid.
+    ///
+    /// The checkpoint's term bounds nothing: later terms may have been lost with the end of the log.
     private func termsAreKnown(
         in gap: RecoveryVerdict.Gap, before: FrameRun?, after: FrameRun?
     ) -> Bool {
-        let low = before?.term ?? checkpoint?.term
-        if let low, let high = after?.firstTerm ?? checkpoint?.term, low == high { return true }
+        if let before, let after, before.term == after.firstTerm { return true }
         var next = gap.first
         for header in flawedHeaders where header.index == next { next = next.next }
         return next >= gap.next

@@ -42,7 +42,7 @@ extension Log {
     public func expiredEnd(
         now: Timestamp, keepingFrom first: LogIndex? = nil, countsAge: Bool = true
     ) -> Offset {
-        guard state == .open, regions.isEmpty else { return logStartOffset }
+        guard state == .open, !awaitsRewrite else { return logStartOffset }
         var start = logStartOffset
         var kept = size
         for (number, segment) in closed.enumerated() {
@@ -108,7 +108,7 @@ extension Log {
     /// Moves the segments below the log start offset from ``closed`` to ``removable``.
     func collectRemovable() {
         // Repairing damaged entries requires the last checkpoint and the segments it refers to.
-        guard regions.isEmpty else { return }
+        guard !awaitsRewrite else { return }
         var count = 0
         while count < closed.count {
             let end = count + 1 < closed.count ? closed[count + 1].baseOffset : active.baseOffset
@@ -117,7 +117,12 @@ extension Log {
             count += 1
         }
         closed.removeFirst(count)
-        if count > 0 { checkpointIsDue = true }
+        guard count > 0 else { return }
+        checkpointIsDue = true
+        guard !regions.isEmpty else { return }
+        let first = firstIndex
+        regions.removeAll { $0.last < first }
+        noteDamages()
     }
 
     /// Whether all entries of a closed segment are committed, including those without records.

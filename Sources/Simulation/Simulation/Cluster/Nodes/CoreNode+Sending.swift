@@ -44,7 +44,8 @@ extension CoreNode {
         return contents
     }
 
-    /// Sends the entries of an earlier request, if the replica still leads in the same term.
+    /// Sends the entries of an earlier request, if the replica still leads in the same term; any role
+    /// will do for a repair.
     mutating func sendStored(
         _ request: StoredRequest, _ outputs: inout [NodeOutput<Packet>]
     ) throws(Violation) {
@@ -52,8 +53,11 @@ extension CoreNode {
         var contents: [Content] = []
         var bytes = 0
         var index = request.first
-        let isCurrent = raft.role == .leader && raft.term == request.term
+        let isCurrent = (raft.role == .leader || request.append == nil) && raft.term == request.term
         while isCurrent, index <= request.last, disk.holds(index) {
+            guard !disk.damaged.contains(where: { $0.first <= index && index <= $0.last }) else {
+                break
+            }
             let entry = disk.entry(at: index)
             guard infos.isEmpty || bytes + entry.info.size <= request.bytesMax else { break }
             infos.append(entry.info)

@@ -410,6 +410,8 @@ struct CoreNode: SimulatedNode {
             guard repairing == nil else { return }
             repairing = (first, first.advanced(by: entries.count - 1))
             outputs.append(.disk(DiskOperation(kind: .repair, number: 0)))
+        case .observed(.halted(let reason)): throw Violation("\(id) halts: \(reason)")
+        case .observed(.lostEntries): throw Violation("\(id) takes its whole log for an old copy")
         case .observed: break
         }
     }

@@ -455,7 +455,9 @@ struct FullNode: SimulatedNode {
             window.forget(from: index)
             outputs.append(.wrote(from: index, truncates: true))
         case .observed(.installedSnapshot): outputs.append(.reset)
-        case .observed, .diskFull, .housekeepingFailed, .transferEnded: break
+        case .observed(.halted(let reason)): preconditionFailure("a replica halts: \(reason)")
+        case .observed, .diskFull, .housekeepingFailed, .transferEnded, .unreadable, .repaired:
+            break
         }
     }
 

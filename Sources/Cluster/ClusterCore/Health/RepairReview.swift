@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Judges the replicas of a server that have failed or are damaged.
+struct RepairReview {
+    private let survey: ClusterSurvey
+
+    init(of survey: ClusterSurvey) { self.survey = survey }
+
+    /// The problem for a server's failures, of which there is at least one.
+    ///
+    /// It gives the reason and the remedy of the first replica that needs an operator, if any does.
+    func problem(of server: UInt32, _ failures: [ServerReport.Failure]) -> ClusterProblem {
+        let lasting = failures.first { $0.reason.hasSuffix(ServerReport.Failure.keepsFailing) }
+        let single = failures.first { !hasMajority(without: server, $0) }
+        let remedy =
+            if lasting != nil {
+                "Replace the disk, and start the server with an empty data directory."
+            } else if single != nil {
+                "Restart the server, which recovers the replicas; its log has the details. If damage "
+                    + "remains, see docs/durability.md."
+            } else {
+                "Wait for the repair from the other replicas, and restart no other server: cordwood "
+                    + "cluster status --wait. If it does not end, restart this server."
+            }
+        let names = ClusterSurvey.list(failures.map(name))
+        let reason = (lasting ?? single ?? failures[0]).reason
+        return ClusterProblem(
+            .replicasFailed,
+            "\(survey.name(server)) has failed or damaged replicas of \(names): \(reason)",
+            remedy: remedy, servers: [server])
+    }
+
+    /// Whether the voters of a replica's group have a majority without it, so that it is rebuilt.
+    private func hasMajority(without server: UInt32, _ failure: ServerReport.Failure) -> Bool {
+        let voters: [UInt32]
+        if failure.topic == ServerReport.controller {
+            guard let controller = survey.controller else { return survey.numbers.count >= 3 }
+            voters =
+                [controller.server] + controller.report.followers.filter(\.isVoter).map(\.server)
+        } else {
+            let placements = survey.cluster.topic(id: failure.topic)?.placements ?? []
+            guard placements.indices.contains(Int(failure.partition)) else { return false }
+            voters = placements[Int(failure.partition)].wanted.voters
+        }
+        return 2 * voters.count { $0 != server } > voters.count
+    }
+
+    private func name(of failure: ServerReport.Failure) -> String {
+        guard failure.topic != ServerReport.controller else { return "the metadata log" }
+        let topic = survey.cluster.topic(id: failure.topic)?.name ?? failure.topic.text
+        return "\(topic)-\(failure.partition)"
+    }
+}

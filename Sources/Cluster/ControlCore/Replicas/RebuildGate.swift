@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import Replication
+
+/// Lets an unsound replica be stopped, and then copied anew, while its group can do without it.
+///
+/// The group's leader says so: a majority of the voters is in sync without this server. The files are set
+/// aside only after the leader has also noticed the stop, so that two replicas that fail together do not
+/// count on each other.
+final class RebuildGate {
+    private let context: ControlContext
+    /// The latest report of the replicas.
+    private var unsound: [UnsoundReplica] = []
+    /// The servers whose report is awaited.
+    private var asked: Set<UInt32> = []
+
+    init(_ context: ControlContext) { self.context = context }
+
+    /// Asks the servers that may lead the groups; the replicas report again until they are rebuilt.
+    func submit(_ replicas: [UnsoundReplica]) {
+        unsound = replicas
+        let servers = replicas.flatMap { replica -> [UInt32] in
+            let servers =
+                context.state.placement(of: replica.group)?.replicas.map(\.server)
+                ?? (replica.group == .metadata ? context.state.servers.map(\.number) : [])
+            return servers.count > 1 ? servers : []
+        }
+        for server in Set(servers).subtracting(asked).sorted()
+        where context.view.isConnected(server) {
+            asked.insert(server)
+            context.call(server, ReportCall()) { [self] result in
+                asked.remove(server)
+                if case .success(let response) = result { decide(by: response.report, of: server) }
+            }
+        }
+    }
+
+    private func decide(by report: ServerReport, of leader: UInt32) {
+        let own = context.own
+        let wanted = Dictionary(unsound.map { ($0.group, $0.isStopped) }) { $1 }
+        var (stopping, rebuilding): ([GroupID], [GroupID]) = ([], [])
+        for leadership in report.leaderships {
+            let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
+            guard let isStopped = wanted[group] else { continue }
+            let voters = leadership.followers.filter(\.isVoter)
+            let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
+            guard 2 * others > voters.count + 1 else { continue }
+            if !isStopped {
+                stopping.append(group)
+            } else if leader != own,
+                !leadership.followers.contains(where: { $0.server == own && $0.isInSync })
+            {
+                rebuilding.append(group)
+            }
+        }
+        if !stopping.isEmpty { context.command(.stop(stopping)) }
+        if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
+    }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Limits how often something is repaired in an hour, so that a failing disk is reported instead.
+struct RepairBudget {
+    private static let window: Int64 = 3_600_000
+
+    private let countMax: Int
+    /// The latest repairs, in milliseconds of the monotonic clock.
+    private var times: [Int64] = []
+
+    init(perHour countMax: Int) { self.countMax = countMax }
+
+    func isSpent(at now: Int64) -> Bool {
+        times.count >= countMax && now - times[0] < Self.window
+    }
+
+    mutating func spend(at now: Int64) { times = Array((times + [now]).suffix(countMax)) }
+}

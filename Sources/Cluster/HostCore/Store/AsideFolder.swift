@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Disk
+
+/// The files of a replica that is being rebuilt, which are kept until the new copy is complete.
+///
+/// The folder also is the durable mark of the rebuild: while it exists, the replica starts without a vote.
+struct AsideFolder {
+    /// The end of the folder's name; the rest is that of the replica's folder.
+    static let suffix = ".damaged"
+
+    private let logPath: String
+    private let files: any FileSystem
+
+    init(of logPath: String, on files: any FileSystem) {
+        self.logPath = logPath
+        self.files = files
+    }
+
+    private var path: String { logPath + Self.suffix }
+    private var parent: String { DataDirectory.parent(of: logPath) }
+
+    var exists: Bool {
+        get throws(FileError) { try files.status(of: path) != nil }
+    }
+
+    /// Takes the replica's files; after an unfinished rebuild it keeps the earlier ones instead.
+    func fill() throws(FileError) {
+        if try exists {
+            try files.removeTree(logPath)
+        } else if try files.status(of: logPath) != nil {
+            try files.rename(logPath, to: path)
+        } else {
+            try files.createDirectory(path)
+        }
+        try files.syncDirectory(parent)
+    }
+
+    /// Makes the folder of the new copy, unless it exists.
+    func makeLogFolder() throws(FileError) {
+        try files.createDirectory(logPath)
+        try files.syncDirectory(parent)
+    }
+
+    func remove() throws(FileError) {
+        guard try exists else { return }
+        try files.removeTree(path)
+        try files.syncDirectory(parent)
+    }
+}
+
+extension FileSystem {
+    /// Removes a file, or a directory with its content; a missing one is no error.
+    ///
+    /// Follows no symbolic link below `path`.
+    func removeTree(_ path: String) throws(FileError) {
+        guard let status = try status(of: path) else { return }
+        guard status.kind == .directory else { return try remove(path) }
+        for name in try list(path) { try removeTree(path + "/" + name) }
+        try removeDirectory(path)
+    }
+}

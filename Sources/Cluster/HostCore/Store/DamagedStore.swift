@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Disk
+package import Faults
+internal import Replication
+
+/// Replaces the store of a member whose votes or metadata log are damaged by an empty one.
+///
+/// ```
+/// admitted as the successor ──▶ move the votes, then all logs ──▶ replace store.id ──▶ replace cluster.id
+/// ```
+///
+/// The cluster admits the successor only if other servers have all the data. Until the last step the
+/// store has a membership without votes, so a start after a crash finds it damaged and goes on.
+package struct DamagedStore {
+    private let directory: DataDirectory
+
+    package init(_ directory: DataDirectory) { self.directory = directory }
+
+    private var files: any FileSystem { directory.fileSystem }
+
+    /// The folder that gets the store's files.
+    package var asidePath: String { directory.path + "/damaged-" + directory.storeID.text }
+
+    /// The same directory with the id of the store that is to replace this one.
+    package var successor: DataDirectory { DataDirectory(succeeding: directory) }
+
+    /// Whether a start has failed because the store's own state is damaged; reads the journal.
+    package func explains(_ fault: Fault) -> Bool {
+        switch fault.code {
+        case .dataLoss, .partitionReadOnly: true
+        case .dataDirectoryUnusable: directory.hasLostVotes
+        default: false
+        }
+    }
+
+    /// Moves the votes and logs aside, and gives the directory the successor's id.
+    package func replace() throws(Fault) {
+        do throws(FileError) {
+            let level = try? directory.readFeatureLevel()
+            try files.createDirectory(asidePath)
+            try files.syncDirectory(directory.path)
+            try move([HardStateJournal.name])
+            let (groups, aside) = (DataDirectory.groupsName, AsideFolder.suffix)
+            try move([
+                "meta", "meta" + aside, "partitions", groups, DataDirectory.arrivalsName,
+                "cluster.lost", "cluster.promise",
+            ])
+            try files.createDirectory(directory.metadata)
+            try files.createDirectory(directory.path + "/partitions")
+            var mark = StoreMark(id: successor.storeID)
+            mark.featureLevel = level ?? mark.featureLevel
+            try LineFile(StoreMark.fileName, in: directory.path, on: files).write(mark.lines)
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    private func move(_ names: [String]) throws(FileError) {
+        for name in names {
+            let (source, target) = (directory.path + "/" + name, asidePath + "/" + name)
+            // A start after a crash has made the folders again, and left them empty.
+            guard try files.status(of: source) != nil, try files.status(of: target) == nil else {
+                continue
+            }
+            try files.rename(source, to: target)
+        }
+        try files.syncDirectory(asidePath)
+        try files.syncDirectory(directory.path)
+    }
+}

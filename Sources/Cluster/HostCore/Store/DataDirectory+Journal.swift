@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Disk
+package import Faults
+internal import RaftCore
+package import Records
+package import Replication
+
+// The journal of votes, and what its loss means.
+
+extension DataDirectory {
+    /// Opens the journal of terms and votes.
+    ///
+    /// The damaged journal of a server without others is set aside. That is safe: no other server relies
+    /// on a vote, and the logs hold the latest terms. Any other server does not start without its votes,
+    /// since it might vote twice.
+    ///
+    /// - Parameter setAside: Gets the damage, and the new path of the damaged journal.
+    package func openJournal(
+        now: Timestamp, setAside: (HardStateError, String) -> Void
+    ) throws(Fault) -> HardStateJournal {
+        let membership = try readMembership()
+        do throws(HardStateError) {
+            return try HardStateJournal(
+                directory: path, on: fileSystem, mayBeMissing: membership?.mayHaveVoted != true)
+        } catch {
+            switch error {
+            case .file(let error): throw Self.unusable(error)
+            case .unsupportedFormat: throw Fault(.unsupportedFormat, "\(error)")
+            case .promiseLost:
+                guard membership.map({ isOnlyMember($0, now: now) }) ?? true else {
+                    throw Fault(
+                        .dataDirectoryUnusable,
+                        "the journal of votes is damaged or missing, and other servers may rely on "
+                            + "a vote: \(error)")
+                }
+                try setJournalAside { setAside(error, $0) }
+            }
+        }
+        do throws(HardStateError) {
+            return try HardStateJournal(directory: path, on: fileSystem)
+        } catch {
+            throw Fault(.dataDirectoryUnusable, "\(error)")
+        }
+    }
+
+    private var journalPath: String { path + "/" + HardStateJournal.name }
+
+    private func setJournalAside(_ report: (String) -> Void) throws(Fault) {
+        do throws(FileError) {
+            guard try fileSystem.status(of: journalPath) != nil else { return }
+            report(journalPath + ".damaged")
+            try fileSystem.rename(journalPath, to: journalPath + ".damaged")
+            try fileSystem.syncDirectory(path)
+        } catch {
+            throw Self.unusable(error)
+        }
+    }
+
+    /// Whether the metadata log is sound and has never had another member.
+    private func isOnlyMember(_ membership: StoreMembership, now: Timestamp) -> Bool {
+        let identity = NodeIdentity(store: storeID, membership: membership)
+        let spec = ReplicaSpec.metadata(of: identity, segmentSize: 1 << 20, hasPeers: true)
+        // A log that cannot be opened proves nothing.
+        guard let replica = try? spec.open(in: self, record: nil, now: now, seed: storeID.seed)
+        else { return false }
+        return replica.log.lastIndex > .zero && replica.log.termHistory.configurations.isEmpty
+            && replica.isAlone
+    }
+
+    /// Whether the journal is damaged, or missing although the store's server may have voted.
+    var hasLostVotes: Bool {
+        do throws(HardStateError) {
+            _ = try HardStateJournal.records(in: path, on: fileSystem)
+        } catch {
+            if case .promiseLost = error { return true }
+            return false
+        }
+        do {
+            return try fileSystem.status(of: journalPath) == nil
+                && readMembership()?.mayHaveVoted == true
+        } catch {
+            // The start has reported it.
+            return false
+        }
+    }
+}
+
+extension StoreMembership {
+    /// Whether a start has come far enough to have a journal.
+    fileprivate var mayHaveVoted: Bool { lineage != StartLineage() }
+}
+
+extension StoreID {
+    fileprivate var seed: UInt64 { UInt64(truncatingIfNeeded: rawValue >> 64) }
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import Synchronization
+
+/// A run of failed reads of a partition, during which its readers wait for a repair.
+struct ReadFailures {
+    /// Milliseconds for which readers wait; then they get the error.
+    private static let patience: Int64 = 10_000
+    /// Milliseconds without a failure that end a run.
+    private static let gapMax: Int64 = 5000
+    /// Milliseconds between two requests for a check of one store.
+    private static let checkPause: Int64 = 200
+
+    private var run: (first: Int64, last: Int64)?
+    private var checked: (path: String, time: Int64)?
+
+    /// Notes a failure; returns whether to have the store checked, and whether the reader should retry.
+    mutating func note(in path: String, at now: Int64) -> (checks: Bool, retries: Bool) {
+        let first = run.flatMap { now - $0.last < Self.gapMax ? $0.first : nil } ?? now
+        run = (first, now)
+        let checks = checked.map { $0.path != path || now - $0.time >= Self.checkPause } ?? true
+        if checks { checked = (path, now) }
+        return (checks, now - first < Self.patience)
+    }
+
+    /// Ends the run: the damage is repaired.
+    mutating func end() { run = nil }
+}
+
+extension Partition {
+    /// The pause of a reader that waits for a repair.
+    static let repairPause = Duration.milliseconds(20)
+
+    /// The fault for a failed read; one to retry while other replicas may repair the damage.
+    func readFault(for error: LogError) -> Fault {
+        guard let path = error.path else { return Fault(error, of: name) }
+        let now = disk.clock.monotonic()
+        let (checks, retries) = published.withLock { published in
+            published.hasCopies ? published.readFailures.note(in: path, at: now) : (false, false)
+        }
+        if checks { shard.submit(.check(self, store: path)) }
+        return retries ? repairFault : Fault(error, of: name)
+    }
+
+    /// Clients look up the leader and retry after this code, and show no error.
+    var repairFault: Fault { Fault(.notLeader, "\(name) is being repaired from another replica") }
+
+    /// Refuses all calls until the new copy of the replica has caught up.
+    func suspendForRebuild() {
+        let fault = Fault(.notLeader, "\(name) is being rebuilt from the other replicas")
+        withdraw(fault, state: .failed)
+        inbox.withLock { $0.refusal = fault }
+        published.withLock { ($0.refusal, $0.found) = (fault, []) }
+    }
+
+    /// Forgets the damage that was found, which is repaired.
+    func noteRepair() {
+        published.withLock { published in
+            published.found = []
+            published.readFailures.end()
+        }
+    }
+}
+
+extension LogError {
+    /// The file that a read could not use; `nil` if the error says nothing about a file's content.
+    var path: String? {
+        switch self {
+        case .damaged(let damage): damage.path
+        case .file(let error): error.isShortage ? nil : error.path
+        default: nil
+        }
+    }
+}

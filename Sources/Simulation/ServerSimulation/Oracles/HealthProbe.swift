@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+internal import SimulationCore
+
+/// Checks what "healthy" promises: any one server can stop without stopping a group of three replicas.
+struct HealthProbe {
+    let world: World
+
+    /// Milliseconds in which the status has to become healthy, and in which the groups have to go on.
+    private static let (healingMax, progressMax): (Int64, Int64) = (120_000, 8000)
+
+    private var timeline: Timeline { world.timeline }
+
+    /// Kills a random server at the first moment at which the status is healthy.
+    func run() {
+        let deadline = timeline.now + Self.healingMax
+        while timeline.failure == nil {
+            let health = survey()?.health
+            // Damage that no server has found yet is beyond the status.
+            if health?.isHealthy == true, !world.machines.contains(where: hasLatentDamage) { break }
+            guard timeline.now < deadline else {
+                return timeline.fail(
+                    "the status stays unhealthy: \(health?.problems.first?.message ?? "")")
+            }
+            timeline.run(until: timeline.now + 100)
+        }
+        guard timeline.failure == nil, world.running.count >= 3 else { return }
+        let victim = world.random.pick(world.running)
+        var waiting = promisedGroups()
+        victim.trace("is killed in a healthy cluster")
+        world.switchOff(victim.machine)
+        let end = timeline.now + Self.progressMax
+        while !waiting.isEmpty, timeline.now < end {
+            for group in waiting { confirm(group) { waiting.removeAll { $0 == group } } }
+            timeline.run(until: timeline.now + 500)
+        }
+        if let group = waiting.first {
+            timeline.fail(
+                "a healthy cluster cannot do without \(victim.name): \(group) has stopped")
+        }
+        timeline.mark(.healthProbed)
+        world.switchOn(victim.machine)
+    }
+
+    private func hasLatentDamage(_ machine: Machine) -> Bool {
+        machine.isDamaged && !world.isHealed(machine)
+    }
+
+    /// The survey of the first server, with the present reports of those that it is connected to.
+    private func survey() -> ClusterSurvey? {
+        guard let asker = world.running.first, let view = asker.control.node?.view else {
+            return nil
+        }
+        var survey = ClusterSurvey(
+            asker: asker.number, cluster: view.state, connected: Set(view.reachable + [view.own]),
+            answers: [:])
+        for process in world.running where survey.connected.contains(process.number) {
+            let response = try? process.shard.host?.respond(to: .listLeaderships)
+            survey.answers[process.number] = response.map { .init(process.report($0)) }
+        }
+        // A server that has not got the latest changes yet cannot judge them.
+        return view.state == world.history.state ? survey : nil
+    }
+
+    /// The groups that have three voters, or are to get them.
+    private func promisedGroups() -> [GroupID] {
+        let state = world.history.state
+        let growsToThree = state.servers.count { $0.mode == .open } >= 3
+        return (growsToThree ? [.metadata] : [])
+            + state.topics.flatMap { topic in
+                topic.placements.indices.filter {
+                    topic.placements[$0].wanted.voters.count >= 3
+                        || (topic.replicaCount == .auto && growsToThree)
+                }
+                .map { GroupID(topic: topic.id, partition: $0) }
+            }
+    }
+
+    private func confirm(_ group: GroupID, then finish: @escaping () -> Void) {
+        for process in world.running
+        where process.shard.host?.node.replica(of: group)?.isReady == true {
+            process.shard.confirmLeadership(of: group) { if case .success = $0 { finish() } }
+        }
+    }
+}
