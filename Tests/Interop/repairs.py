@@ -7,6 +7,7 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -375,11 +376,25 @@ class RepairCluster(Cluster):
             assert not list(damage.differences(log, self.directories, are_stopped=True))
 
 
+@contextlib.contextmanager
+def temporary_cluster(binary: pathlib.Path, directory: pathlib.Path,
+                      session: pytest.Session) -> Iterator[RepairCluster]:
+    """A cluster whose files are removed in the end, unless a test has failed meanwhile."""
+    cluster = RepairCluster(binary, directory)
+    failures = session.testsfailed
+    try:
+        yield cluster
+    finally:
+        cluster.kill()
+    if session.testsfailed == failures:
+        shutil.rmtree(directory)
+
+
 @pytest.fixture
-def unstarted(binary: pathlib.Path, tmp_path: pathlib.Path) -> Iterator[RepairCluster]:
-    cluster = RepairCluster(binary, tmp_path)
-    yield cluster
-    cluster.kill()
+def unstarted(binary: pathlib.Path, tmp_path: pathlib.Path,
+              request: pytest.FixtureRequest) -> Iterator[RepairCluster]:
+    with temporary_cluster(binary, tmp_path, request.session) as cluster:
+        yield cluster
 
 
 def halt(server: Server, moment: str) -> None:

@@ -4,8 +4,6 @@
 The cluster first waits until the old server has been silent for 30 s.
 """
 
-import shutil
-
 import pytest
 
 import damage
@@ -69,26 +67,3 @@ def test_a_server_that_starts_with_damaged_state_rejoins(unstarted, fault):
         cluster.damage(victim, METADATA_LOG, fault)
     victim.launch()
     check_rejoined(cluster, victim, 3, old_store)
-
-
-def test_a_server_with_an_only_replica_and_damaged_state_stops_and_moves_nothing(unstarted):
-    cluster = unstarted.start()
-    [log] = logs = cluster.topic("single", replicas=1)
-    cluster.write(logs, 5)
-    [victim] = [server for server in cluster.servers.values() if log.folder(server.data)]
-    cluster.wait_until_healed([METADATA_LOG])
-    halt(victim, "stopped")
-    saved = shutil.copytree(victim.data / "meta", victim.directory / "saved")
-    cluster.damage(victim, METADATA_LOG, "flip-active-batch")
-
-    victim.launch()
-    assert victim.wait(SECONDS) > 0, victim.log()
-    assert "cordwood cluster" in victim.log()
-    assert "those behind can be read" not in victim.log()
-    assert not list(victim.data.glob("damaged-*"))
-
-    # The records are still there once the damage is undone.
-    shutil.rmtree(victim.data / "meta")
-    saved.rename(victim.data / "meta")
-    victim.start()
-    cluster.check_records(logs)

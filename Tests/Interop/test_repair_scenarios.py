@@ -11,17 +11,14 @@ import pytest
 
 import damage
 from damage import Replica
-from repairs import LARGE, RepairCluster, soak_only, unstarted  # noqa: F401
+from repairs import LARGE, soak_only, temporary_cluster, unstarted  # noqa: F401
 
 
 @pytest.fixture(scope="module")
-def shared_cluster(binary, tmp_path_factory):
-    cluster = RepairCluster(binary, tmp_path_factory.mktemp("repairs"))
-    try:
+def shared_cluster(binary, tmp_path_factory, request):
+    with temporary_cluster(binary, tmp_path_factory.mktemp("repairs"), request.session) as cluster:
         yield cluster.start()
         cluster.stop_and_verify()
-    finally:
-        cluster.kill()
 
 
 @pytest.fixture

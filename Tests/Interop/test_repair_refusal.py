@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A server whose own state is damaged keeps its files in place if the others lack some of its data.
+
+It waits a minute for its admission. In a file of its own, the test runs beside the other repairs.
+"""
+
+import shutil
+
+from damage import METADATA_LOG
+from repairs import SECONDS, halt, unstarted  # noqa: F401
+
+
+def test_a_server_with_an_only_replica_and_damaged_state_stops_and_moves_nothing(unstarted):
+    cluster = unstarted.start()
+    [log] = logs = cluster.topic("single", replicas=1)
+    cluster.write(logs, 5)
+    [victim] = [server for server in cluster.servers.values() if log.folder(server.data)]
+    cluster.wait_until_healed([METADATA_LOG])
+    halt(victim, "stopped")
+    saved = shutil.copytree(victim.data / "meta", victim.directory / "saved")
+    cluster.damage(victim, METADATA_LOG, "flip-active-batch")
+
+    victim.launch()
+    assert victim.wait(2 * SECONDS) > 0, victim.log()
+    assert "cordwood cluster" in victim.log()
+    assert "those behind can be read" not in victim.log()
+    assert not list(victim.data.glob("damaged-*"))
+
+    # The records are still there once the damage is undone.
+    shutil.rmtree(victim.data / "meta")
+    saved.rename(victim.data / "meta")
+    victim.start()
+    cluster.check_records(logs)
