@@ -33,15 +33,14 @@ class Harm:
         # The victim may have been removed since the fault chose it.
         self.host = cluster.hosts.get(fault.victim) or cluster.hosts[min(cluster.hosts)]
         self.chance = random.Random(fault.pause)
-        self.partitions = [*(log for log in all_logs(cluster) if log.topic in cluster.topics),
-                           *GROUP_LOGS]
+        self.partitions = [log for log in all_logs(cluster) if log.topic in cluster.topics]
         # The last index that each damaged log had before.
         self.damaged: dict[Log, int | None] = {}
 
     def logs(self, with_metadata: bool) -> None:
-        candidates = [METADATA_LOG, *self.partitions] if with_metadata else self.partitions
-        for _ in range(LOGS_AT_ONCE):
-            self._damage_one([log for log in candidates if self._tolerates_damage(log)])
+        kinds = [self.partitions, self.partitions, GROUP_LOGS] + [[METADATA_LOG]] * with_metadata
+        for logs in self.chance.sample(kinds, LOGS_AT_ONCE):
+            self._damage_one([log for log in logs if self._tolerates_damage(log)])
 
     def state(self) -> None:
         if self.chance.random() < 0.3:
