@@ -89,10 +89,20 @@ groups:
         annotations:
           summary: "Cordwood server {{ $labels.instance }} has damaged partitions: {{ $value }}"
           description: >-
-            Stored records have changed on the disk. Their partitions take no new records; all others can be read.
-            `cordwood cluster status` names the partitions. If they have replicas on other servers, restart this
-            server: it gets the records from there. If not, stop it and run `cordwood debug verify DIR`, which lists
-            what is lost. Check the disk, for example with `dmesg` and `smartctl`.
+            Stored records have changed on the disk and cannot be read here. `cordwood cluster status` names the
+            partitions. With replicas on other servers, they are repaired as soon as one of those is reachable.
+            Otherwise stop this server and run `cordwood debug verify DIR`, which lists what is lost. Check the
+            disk, for example with `dmesg` and `smartctl`.
+
+      - alert: CordwoodDamageRepaired
+        expr: sum without (kind) (increase(cordwood_repairs_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} has repaired damaged files from other replicas
+          description: >-
+            Nothing is lost, but the disk may be failing. The server's log names the files. Check the disk, for
+            example with `dmesg` and `smartctl`.
 
       - alert: CordwoodPartitionsFailed
         expr: cordwood_failed_partitions > 0
@@ -102,9 +112,9 @@ groups:
         annotations:
           summary: "Cordwood server {{ $labels.instance }} has partitions that have stopped: {{ $value }}"
           description: >-
-            The disk has returned an error, so the partitions take no records on this server.
-            `cordwood cluster status` and the server's log have the error. Check the disk with `dmesg`, then restart
-            the server: it verifies what is stored.
+            The disk has returned an error, or files are lost, so the partitions take no records on this server.
+            Check the disk with `dmesg`. `cordwood cluster status` has the error, and says whether the replicas
+            are being rebuilt or the server has to be restarted.
 
       # The critical alerts explain missing replicas and failed requests.
       - alert: CordwoodPartitionsUnderReplicated

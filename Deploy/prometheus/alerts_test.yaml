@@ -197,6 +197,26 @@ tests:
           - labels: '{alertname="CordwoodDiskFull", alertstate="firing", severity="critical", job="cordwood", instance="full"}'
             value: 1
 
+  - name: damage was repaired
+    interval: 1m
+    input_series:
+      - series: cordwood_repairs_total{job="cordwood", instance="one", kind="range"}
+        values: 0+0x9 1+0x90
+      - series: cordwood_repairs_total{job="cordwood", instance="one", kind="rebuild"}
+        values: 0+0x100
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodDamageRepaired", alertstate="firing", severity="warning", job="cordwood", instance="one"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 80m
+        exp_samples: []
+
   - name: partitions are damaged or have failed
     interval: 1m
     input_series:
