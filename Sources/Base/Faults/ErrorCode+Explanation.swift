@@ -171,7 +171,10 @@ extension ErrorCode {
             (
                 "The disk failed to store or return bytes, so the log stopped taking records.",
                 "A write or a sync returned an error. What was not acknowledged may be lost.",
-                "Check the device (dmesg), then restart the server: it verifies the log."
+                """
+                Check the device (dmesg). One of three replicas is rebuilt by itself; otherwise \
+                restart the server, which verifies the log.
+                """
             )
         case .dataLoss:
             (
@@ -180,8 +183,8 @@ extension ErrorCode {
                 """
                 Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
                 to accept the loss; a standalone server can be restored from a backup instead. \
-                Replicated partition: do not repair or restore; restart the server, and replace it \
-                if the damage remains (docs/durability.md#damage).
+                Replicated partition: do not repair or restore; it heals once another replica with \
+                the records is reachable (docs/durability.md#damage).
                 """
             )
         case .partitionReadOnly:
@@ -190,8 +193,8 @@ extension ErrorCode {
                 "Acknowledged records are missing or damaged; sound ranges can be read.",
                 """
                 Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
-                to accept the loss. Replicated partition: do not repair or restore; restart the \
-                server, and replace it if the damage remains (docs/durability.md#damage).
+                to accept the loss. Replicated partition: do not repair or restore; it is \
+                rebuilt once the other replicas have a majority (docs/durability.md#damage).
                 """
             )
         case .dataDirectoryLocked:

@@ -263,7 +263,7 @@ extension ServerReport.Leadership {
             term: replica.raft.term.rawValue,
             followers: replica.raft.followers.map { follower in
                 ServerReport.Follower(
-                    server: follower.id.server, isVoter: follower.isVoter,
+                    server: follower.id.server, isVoter: replica.raft.hasSettledVote(follower.id),
                     isInSync: follower.isInSync,
                     missingCount: commit.rawValue - min(commit, follower.match).rawValue)
             })

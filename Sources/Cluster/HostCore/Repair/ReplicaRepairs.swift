@@ -70,7 +70,7 @@ package final class ReplicaRepairs {
     /// Takes a replica that was just added to the node.
     func add(_ replica: Replica) {
         guard hasPeers else { return }
-        cases[replica.group] = replica.raft.isRebuilding ? Case(isRebuilding: true) : nil
+        cases[replica.group] = replica.isReplacement ? Case(isRebuilding: true) : nil
         if replica.needsRebuild {
             guard replica.raft.configuration.voters != [replica.id] || replica.raft.isRebuilding
             else { return }
@@ -242,7 +242,7 @@ package final class ReplicaRepairs {
         {
             condemn(group, because: "damaged entries have expired on the other replicas")
         }
-        guard let found = cases[group], found.flaw == nil, !replica.raft.isRebuilding else {
+        guard let found = cases[group], found.flaw == nil, !replica.raft.hasLostEntries else {
             return
         }
         if found.isRebuilding {

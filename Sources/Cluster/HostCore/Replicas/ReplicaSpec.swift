@@ -160,25 +160,42 @@ package struct ReplicaSpec: Sendable, Equatable {
             logGroup = folder.topic.groupHash(partition: folder.partition)
         case .own(_, let hash, let log): (settings, logGroup) = (self.settings(of: log), hash)
         }
-        settings.isRebuilding = try prepareFolder(
-            in: directory, hasVoted: own?.isForgotten == false)
-        if settings.isRebuilding || hasCopies { settings.log.isMended = true }
-        do throws(LogError) {
-            let replica = try Replica(
-                settings, directory: path(in: directory), logGroup: logGroup,
-                on: directory.fileSystem, record: own, now: now, seed: seed)
-            let isUsable =
-                folder == nil
-                ? !replica.isDamaged && !replica.log.hasDamagedEntries
-                : !(replica.isDamaged && replica.isAlone && hasOtherVoters)
-            guard isUsable else { throw .readOnly(replica.log.recovery.damages) }
-            return replica
+        let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
+        if isMarked || hasCopies { settings.log.isMended = true }
+        func open() throws(Fault) -> Replica {
+            do throws(LogError) {
+                let replica = try Replica(
+                    settings, directory: path(in: directory), logGroup: logGroup,
+                    on: directory.fileSystem, record: own, now: now, seed: seed)
+                guard isUsable(replica) else { throw .readOnly(replica.log.recovery.damages) }
+                return replica
+            } catch {
+                throw Fault(error, of: name)
+            }
+        }
+        guard isMarked, folder == nil, formerMembers == nil else {
+            settings.isRebuilding = isMarked
+            return try open()
+        }
+        // A server starts from its metadata log, so one of the two copies has to have all that the
+        // journal records as durable.
+        settings.mayHaveLostEntries = true
+        do throws(Fault) {
+            return try open()
         } catch {
-            throw Fault(error, of: name)
+            guard try onDisk({ () throws(FileError) in try aside(in: directory).restore() }) else {
+                throw error
+            }
+            return try open()
         }
     }
 
-    /// Returns whether the replica is being rebuilt; throws if its files are gone otherwise.
+    private func isUsable(_ replica: Replica) -> Bool {
+        guard folder != nil else { return !replica.isDamaged && !replica.log.hasDamagedEntries }
+        return !(replica.isDamaged && replica.isAlone && hasOtherVoters)
+    }
+
+    /// Returns whether a rebuild of the replica has begun; throws if its files are gone otherwise.
     private func prepareFolder(in directory: DataDirectory, hasVoted: Bool) throws(Fault) -> Bool {
         let (aside, path) = (aside(in: directory), path(in: directory))
         guard try onDisk({ () throws(FileError) in try aside.exists }) else {
@@ -187,10 +204,6 @@ package struct ReplicaSpec: Sendable, Equatable {
                 try onDisk({ () throws(FileError) in try directory.fileSystem.list(path) }).isEmpty
             else { return false }
             throw Fault(.dataLoss, "\(name): all files of the log are missing in \(path)")
-        }
-        // A server must not start with a part of the cluster's history.
-        guard folder != nil || formerMembers != nil else {
-            throw Fault(.dataLoss, "\(name) was damaged, and its new copy is not complete")
         }
         try onDisk { () throws(FileError) in try aside.makeLogFolder() }
         return true

@@ -24,16 +24,30 @@ struct AsideFolder {
         get throws(FileError) { try files.status(of: path) != nil }
     }
 
+    /// The replica's earlier folder, inside of this one.
+    private var keptPath: String { path + "/log" }
+
     /// Takes the replica's files; after an unfinished rebuild it keeps the earlier ones instead.
     func fill() throws(FileError) {
-        if try exists {
+        try files.createDirectory(path)
+        try files.syncDirectory(parent)
+        if try files.status(of: keptPath) != nil {
             try files.removeTree(logPath)
         } else if try files.status(of: logPath) != nil {
-            try files.rename(logPath, to: path)
-        } else {
-            try files.createDirectory(path)
+            try files.rename(logPath, to: keptPath)
+            try files.syncDirectory(path)
         }
         try files.syncDirectory(parent)
+    }
+
+    /// Puts the earlier files in place of the new copy, and keeps the mark; returns whether there are any.
+    func restore() throws(FileError) -> Bool {
+        guard try files.status(of: keptPath) != nil else { return false }
+        try files.removeTree(logPath)
+        try files.rename(keptPath, to: logPath)
+        try files.syncDirectory(parent)
+        try files.syncDirectory(path)
+        return true
     }
 
     /// Makes the folder of the new copy, unless it exists.

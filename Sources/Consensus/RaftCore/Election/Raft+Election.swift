@@ -35,7 +35,7 @@ extension Raft {
     var abstains: Bool { !isAlone && hasLostEntries }
 
     /// Whether the replica may lack entries that it acknowledged, or does not know their terms.
-    var hasLostEntries: Bool {
+    package var hasLostEntries: Bool {
         mayHaveLostEntries || damaged.hasUnknownTerms
     }
 

@@ -63,6 +63,17 @@ extension Raft {
         }
     }
 
+    /// Whether a member votes, and did so before a change of members that is under way.
+    ///
+    /// Until a change is complete, the new voters cannot stand in for the old ones.
+    package func hasSettledVote(_ member: ReplicaID) -> Bool {
+        guard configuration.isVoter(member), !membersAreSettled else {
+            return configuration.isVoter(member)
+        }
+        let joint = configuration.isJoint ? configuration : members.previous
+        return joint?.outgoing.contains(member) ?? true
+    }
+
     /// Whether a member with this last entry lacks at most the entries that may be in flight.
     func isClose(_ match: LogIndex, leadingFrom first: LogIndex) -> Bool {
         let behind = entries.bytes(upTo: lastIndex) - entries.bytes(upTo: match)

@@ -80,6 +80,8 @@ public final class Replica {
     var failureIsTold = false
     /// The extent of the log that the journal records as durable.
     var vouched: DurableExtent
+    /// Whether the log was opened in place of one with entries that it may lack.
+    package let isReplacement: Bool
     /// The commit index that the journal keeps for a log that is being rebuilt.
     let commitFloor: LogIndex
     /// Whether the log may be durable beyond ``vouched``, which the node then updates in the
@@ -107,6 +109,7 @@ public final class Replica {
         cache = EntryCache(bytesMax: settings.cacheBytesMax)
         lagBytesMax = settings.lagBytesMax
         vouched = record?.durable ?? .none
+        isReplacement = settings.isRebuilding || settings.mayHaveLostEntries
         // The journal describes the earlier copy, until the new one has more.
         commitFloor = settings.isRebuilding ? record?.commit ?? .zero : .zero
         let known = settings.isRebuilding ? nil : record

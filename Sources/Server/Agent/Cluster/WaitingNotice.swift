@@ -46,7 +46,7 @@ actor WaitingNotice {
         if isNew { logger.notice("this server waits", metadata: ["for": "\(text)"]) }
     }
 
-    /// What the server waits for.
+    /// The condition that the server waits for.
     nonisolated var text: String { reason.withLock { $0 } }
 
     private nonisolated var problem: ClusterProblem {

@@ -182,7 +182,7 @@ public struct DiskSettings: Sendable, Equatable {
     public var criticalBytes = 256 << 20
     /// Size of the reserve file, which is deleted when the disk is full.
     public var reserveBytes = 16 << 20
-    /// Bytes of closed segments that the scrubber reads per second; 0 turns it off.
+    /// Bytes of segments that the scrubber reads per second; 0 turns it off.
     public var scrubBytes = 4 << 20
     /// Whether a read checks each batch against its checksum.
     public var verifiesReads = true

@@ -180,7 +180,7 @@ enum SettingsTable {
         .size(
             "disk.scrub", \.disk.scrubBytes, in: 0...(1 << 40),
             about: """
-                How much of the closed segments is read each second in search of damage; 0 to \
+                How much of the segments is read each second in search of damage; 0 to \
                 leave that to the readers.
                 """),
         .toggle(

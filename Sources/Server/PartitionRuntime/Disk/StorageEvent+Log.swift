@@ -60,10 +60,10 @@ extension StorageEvent {
         case .openingFailed: "a partition cannot be opened"
         case .reopened: "a partition was opened anew"
         case .reopeningFailed:
-            "a partition cannot be opened anew; it takes no records until a restart"
+            "a partition cannot be opened anew; it takes no records until a restart or a rebuild"
         case .closingFailed: "a log was not closed in order; the next start recovers it"
         case .storageFailed:
-            "storage failed; the partition takes no records until the server is restarted"
+            "storage failed; the partition takes no records until the server is restarted or the replica is rebuilt"
         case .resourcesLacking: "a partition takes no records until the server has what it lacks"
         case .lastAppendFailed: "records were refused while stopping"
         case .datedInFuture:

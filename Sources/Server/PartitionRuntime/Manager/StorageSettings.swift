@@ -12,7 +12,7 @@ package struct StorageSettings: Sendable, Equatable {
     package var queueBytesMax: Int = 32 << 20
     /// Whether a read checks each batch against its checksum.
     package var verifyReads: Bool = true
-    /// Bytes a second that the scrubber reads of closed segments; 0 turns it off.
+    /// Bytes a second that the scrubber reads; 0 turns it off.
     package var scrubBytesPerSecond: UInt64 = 4 << 20
     /// Milliseconds between checks of retention and segment age.
     package var housekeepingMilliseconds: Int64 = 5000

@@ -60,6 +60,8 @@ struct FileDamage {
             apply(fault, to: folder, on: machine.disk)
         case .afterStop:
             process.stop(downFor: random.time(10...1500)) {
+                // Another act may have found the server sound meanwhile, and damaged the next one.
+                guard machine.isDamaged else { return }
                 later.apply(fault, to: folder, on: machine.disk)
             }
         }
@@ -138,7 +140,8 @@ extension World {
         let names = ["/data", "/data/partitions"].flatMap { (try? machine.disk.list($0)) ?? [] }
         return !names.contains(where: DataDirectory.isAside)
             && host.node.sortedReplicas.allSatisfy { replica in
-                replica.raft.survivor.votes && replica.damagedStores.isEmpty
+                !replica.raft.hasFailed && !replica.raft.hasLostEntries
+                    && replica.damagedStores.isEmpty
             }
     }
 }

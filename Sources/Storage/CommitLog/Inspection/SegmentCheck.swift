@@ -7,7 +7,7 @@ internal import Records
 ///
 /// Any thread may run it while the log continues; ``Log/apply(_:)`` takes the result.
 package struct SegmentCheck: Sendable {
-    /// What a check has found.
+    /// The findings of a check.
     package struct Result: Sendable {
         let check: SegmentCheck
         var regions: [DamagedRegion] = []

@@ -80,7 +80,7 @@ struct ProducerRecovery {
         return snapshot
     }
 
-    /// Whether the log contains all entries that a snapshot covers.
+    /// Whether the log contains all entries that a snapshot covers, and all batches after them.
     private func fits(_ snapshot: ProducerSnapshot) -> Bool {
         guard snapshot.nextIndex <= nextIndex else { return false }
         // Entries with the same index and term are identical (Raft section 5.3). Otherwise the

@@ -238,19 +238,19 @@ struct ClusterSurveyTests {
                 == "server 3 (c) cannot catch up with orders-0: its disk is full")
     }
 
-    @Test("permits a restart while a copy is behind that has no vote and is to get none")
+    @Test("is unhealthy while a copy is behind, with or without a planned vote")
     func learner() {
         var survey = survey(voters: [1, 2])
         survey.answers[1]?.report.leaderships[1].followers.append(
             ServerReport.Follower(server: 3, isVoter: false, isInSync: false, missingCount: 7))
-        #expect(kinds(survey).contains(.behind))
-        #expect(survey.health.isHealthy && survey.health.allowsRestart)
+        #expect(survey.health.problems.contains { $0.kind == .behind && !$0.isWarning })
+        #expect(!survey.health.allowsRestart)
         // Until this one has a vote, the partition may need all others.
         survey = self.survey()
         survey.answers[1]?.report.leaderships[1].followers[1].isInSync = false
         survey.answers[1]?.report.leaderships[1].followers[1].isVoter = false
         #expect(kinds(survey) == [.behind])
-        #expect(survey.health.isHealthy && !survey.health.allowsRestart)
+        #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
         // It has all records now, and its leader gives it the vote next.
         survey.answers[1]?.report.leaderships[1].followers[1].isInSync = true
         #expect(kinds(survey) == [.underReplicated])
@@ -280,9 +280,33 @@ struct ClusterSurveyTests {
         ]
         #expect(
             survey.health.problems.map(\.message) == [
-                "server 3 (c) takes no records of orders-1: a sync has failed"
+                "server 3 (c) has failed or damaged replicas of orders-1: a sync has failed"
             ])
         #expect(!survey.health.allowsRestart)
+    }
+
+    @Test("tells to wait for a repair only where one can come")
+    func remedies() {
+        func remedy(voters: [UInt32], reason: String) -> String {
+            var survey = survey(voters: voters)
+            survey.answers[1]?.report.failures = [
+                .init(topic: Self.topic, partition: 1, reason: reason)
+            ]
+            return survey.health.problems.first { $0.kind == .replicasFailed }?.remedy ?? ""
+        }
+        #expect(remedy(voters: [1, 2, 3], reason: "cut").hasPrefix("Wait for the repair"))
+        #expect(remedy(voters: [1, 2], reason: "cut").hasPrefix("Restart the server"))
+        #expect(
+            remedy(voters: [1, 2, 3], reason: ServerReport.Failure.keepsFailing)
+                .hasPrefix("Replace the disk"))
+    }
+
+    @Test("is unhealthy until the metadata log of three servers has three voters")
+    func controllerVoters() {
+        var survey = survey()
+        survey.answers[1]?.report.leaderships[0].followers[1].isVoter = false
+        #expect(kinds(survey) == [.underReplicated])
+        #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
     }
 
     @Test("names clocks that are more than 5 s from those of most servers")
@@ -356,12 +380,14 @@ struct ClusterSurveyTests {
     func warnings() {
         var survey = survey(voters: [1])
         survey.answers[1]?.report.lacksSeeds = true
-        #expect(kinds(survey) == [.noSeeds, .fewReplicas])
+        // The partitions are to get more replicas.
+        #expect(kinds(survey) == [.fewReplicas, .noSeeds] && !survey.health.isHealthy)
         survey.cluster.apply(
             .topic(
                 .configure(
                     id: Self.topic, set: [TopicOverride(name: "replicas", value: "1")], reset: [])))
         #expect(survey.health.problems.last?.remedy.hasSuffix("--set replicas=auto") == true)
+        #expect(survey.health.isHealthy && survey.health.allowsRestart)
         #expect(survey.health.isHealthy && survey.health.allowsRestart)
         survey = self.survey(of: 2, voters: [1])
         #expect(survey.health.problems.isEmpty)
@@ -432,7 +458,7 @@ struct ClusterSurveyTests {
                     id: Self.topic, partition: 0, assignment: 1,
                     ReplicaSet(voters: [1, 2, 4]))))
         #expect(kinds(survey) == [.underReplicated])
-        #expect(survey.health.isHealthy && survey.health.allowsRestart)
+        #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
         survey.answers[1]?.report.leaderships[1].followers = []
         #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
     }

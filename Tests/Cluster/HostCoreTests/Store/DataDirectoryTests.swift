@@ -4,6 +4,7 @@ import ClusterCore
 import Disk
 import Faults
 import HostCore
+import Records
 import Replication
 import SimulatedDisk
 import Testing
@@ -37,6 +38,48 @@ struct DataDirectoryTests {
         #expect(mark == first)
         #expect(try open(newID: 8).storeID == StoreID(rawValue: 7))
         #expect(try open().readFeatureLevel() == 3)
+    }
+
+    @Test("removes a replica with its subfolders and the files that were set aside")
+    func removal() throws {
+        let directory = try open()
+        let folder = ReplicaFolder(topic: TopicID(high: 1, low: 2), partition: 0)
+        for path in [folder.name + "/reset.new", folder.name + ".damaged/log"] {
+            try disk.createDirectory("/data/partitions/" + path)
+            try write("bytes", to: "partitions/\(path)/checkpoint")
+        }
+        #expect(try directory.partitions().known == [folder])
+        #expect(try directory.partitions().strays == [])
+        try directory.remove(folder)
+        #expect(try disk.list("/data/partitions") == [])
+    }
+
+    @Test("takes no step of a store's replacement that would let it start without its votes")
+    func replacement() throws {
+        for calls in 1... {
+            let disk = SimulatedFileSystem(seed: UInt64(calls))
+            func open() throws -> DataDirectory {
+                _ = try DataDirectory.lock("/data", on: disk)
+                return try DataDirectory("/data", on: disk, newID: StoreID(rawValue: 7))
+            }
+            let directory = try open()
+            var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
+            membership.lineage.add(StartID(incarnation: 1, mark: 1))
+            try directory.write(membership)
+            disk.crashAfter(calls: calls)
+            let isComplete = (try? DamagedStore(directory).replace()) != nil
+            disk.crash()
+            disk.crashAfter(calls: nil)
+            let again = try open()
+            let fault = try #require(throws: Fault.self) {
+                _ = try again.openJournal(now: .none) { _, _ in }
+            }
+            #expect(DamagedStore(again).explains(fault))
+            guard isComplete else { continue }
+            #expect(again.storeID == DamagedStore(directory).successor.storeID)
+            #expect(try disk.list(DamagedStore(directory).asidePath) == ["meta", "partitions"])
+            return
+        }
     }
 
     @Test("records a higher level in the second form, durably and with the same id")

@@ -33,6 +33,30 @@ struct LeadershipTests {
         }
     }
 
+    @Test("refuses no sequence number once it is cut off, since another leader may have the gap")
+    func sequence() async throws {
+        func batch(sequence: Int32) -> BatchBuffer {
+            var builder = BatchBuilder()
+            builder.append(key: nil, value: [1], timestamp: Timestamp(milliseconds: 1))
+            let batch = builder.finish()
+            BatchHeader.number(batch.mutableBytes, producerID: 7, epoch: 0, baseSequence: sequence)
+            return batch
+        }
+        try await withCluster(3) { cluster in
+            _ = try await cluster.broker(1).createTopic("logs", partitionCount: 1, settings: [:])
+            let partition = try await cluster.atLeader(of: "logs") {
+                (partition: Partition) async throws in
+                _ = try await partition.append(batch(sequence: 0))
+                return partition
+            }
+            cluster.cutOff(try cluster.server(of: partition))
+            let fault = await #expect(throws: Fault.self) {
+                try await partition.append(batch(sequence: 5))
+            }
+            #expect(fault?.code == .notLeader)
+        }
+    }
+
     @Test("deletes no records while it is cut off from the others")
     func deletion() async throws {
         try await withCluster(2) { cluster in

@@ -101,6 +101,25 @@ struct ProducerSnapshotTests {
         #expect(harness.appendProduced(batch(sequence: 7)) == [.gap(expected: 6, received: 7)])
     }
 
+    @Test("are forgotten if retention has removed batches that the snapshot lacks")
+    func outdated() throws {
+        var harness = try LogHarness { $0.segmentSizeMax = 1024 }
+        _ = harness.appendProduced(batch(sequence: 0))
+        try harness.log.close()
+        let old = try #require(harness.disk.contents(path))
+        try harness.reopen()
+        _ = harness.appendProduced(batch(sequence: 1))
+        for number in 0..<30 { try harness.append(number..<(number + 1), size: 200) }
+        try harness.log.deleteRecords(before: harness.log.highWatermark)
+        try harness.log.sync()
+        try #require(harness.log.takeRemoval()).run().get()
+        try harness.log.close()
+        // As if the disk had had no room for the later snapshots.
+        harness.disk.mutate(path) { $0 = old }
+        try harness.reopen()
+        #expect(harness.appendProduced(batch(sequence: 2)) == [.appended(32)])
+    }
+
     @Test("are found in the frames where the snapshot is damaged, cut, or of another version")
     func badSnapshots() throws {
         var harness = try LogHarness { $0.segmentSizeMax = 1024 }

@@ -122,7 +122,8 @@ struct RewriteTests {
         let damaged = again.log.damagedEntries
         #expect(damaged.map(\.first) == [LogIndex(12)])
         #expect(damaged.map(\.last) == [LogIndex(31)])
-        #expect(damaged.map(\.termsAreKnown) == [true])
+        // Later terms may have been lost with the end.
+        #expect(damaged.map(\.termsAreKnown) == [false])
         try again.lead(4, 30..<35)
         try again.log.sync()
         again.disk.crash()
