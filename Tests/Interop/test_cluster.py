@@ -2,6 +2,7 @@
 """A cluster of three servers goes on while any one of them is dead, for other people's clients."""
 
 import contextlib
+import glob
 import itertools
 import json
 import os
@@ -215,11 +216,14 @@ def development_cluster(binary, directory, levels=("warning",)):
             process.stdout.close()
     with pytest.raises(ProcessLookupError):
         os.killpg(process.pid, 0)
-    for server in servers:
-        for protocol in ("address", "kafka", "gossip", "peers"):
-            host, port = server[protocol].split(":")
-            with socket.socket() as probe:
-                assert probe.connect_ex((host, int(port))) != 0, f"{protocol} still listens"
+    # No process has left the group either. The ports tell nothing: other tests may have them by now.
+    assert [link for link in glob.glob("/proc/[0-9]*/cwd") if runs_in(link, directory)] == []
+
+
+def runs_in(link, directory):
+    with contextlib.suppress(OSError):
+        return os.readlink(link) == str(directory.resolve())
+    return False
 
 
 CONSUME = ("consume", "orders", "--from", "start")

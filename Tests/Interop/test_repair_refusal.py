@@ -6,6 +6,8 @@ It waits a minute for its admission. In a file of its own, the test runs beside 
 
 import shutil
 
+import pytest
+
 from damage import METADATA_LOG
 from repairs import SECONDS, halt, unstarted  # noqa: F401
 
@@ -29,5 +31,31 @@ def test_a_server_with_an_only_replica_and_damaged_state_stops_and_moves_nothing
     # The records are still there once the damage is undone.
     shutil.rmtree(victim.data / "meta")
     saved.rename(victim.data / "meta")
+    victim.start()
+    cluster.check_records(logs)
+
+
+@pytest.mark.parametrize("fault", ["missing", "another number"])
+def test_a_server_with_a_wrong_identity_removes_no_replica(unstarted, fault):
+    cluster = unstarted.start()
+    victim = cluster.servers[2]
+    logs = cluster.topic("single", 3, replicas=1)
+    cluster.write(logs, 5)
+    cluster.wait_until_healed([METADATA_LOG])
+    halt(victim, "stopped")
+    folders = sorted((victim.data / "partitions").iterdir())
+    identity = victim.data / "cluster.id"
+    saved = identity.read_text()
+    if fault == "missing":
+        identity.unlink()
+    else:
+        identity.write_text(saved.replace("\n2\n", "\n3\n", 1))
+
+    victim.launch()
+    cluster.wait_for(lambda: [] if "asks to join its cluster anew" in victim.log() else [
+        "the server has not noticed the damage"])
+    victim.crash()
+    assert sorted((victim.data / "partitions").iterdir()) == folders
+    identity.write_text(saved)
     victim.start()
     cluster.check_records(logs)

@@ -51,7 +51,8 @@ def test_a_server_without_its_hard_state_does_not_vote_and_rejoins(unstarted):
 
 
 @soak_only
-@pytest.mark.parametrize("fault", ["flip-active-batch", "cut-active", "delete-folder", "hardstate"])
+@pytest.mark.parametrize("fault", [
+    "flip-active-batch", "cut-active", "delete-folder", "hardstate", "cluster.id"])
 def test_a_server_that_starts_with_damaged_state_rejoins(unstarted, fault):
     cluster = unstarted.start()
     victim = cluster.servers[3]
@@ -63,6 +64,8 @@ def test_a_server_that_starts_with_damaged_state_rejoins(unstarted, fault):
     if fault == "hardstate":
         # The second record, which later ones state to be synced.
         damage.flip_bit(victim.data / "hardstate", 128 + 60)
+    elif fault == "cluster.id":
+        (victim.data / fault).unlink()
     else:
         cluster.damage(victim, METADATA_LOG, fault)
     victim.launch()

@@ -184,3 +184,33 @@ def test_any_server_may_die_once_a_grown_cluster_is_healthy(unstarted, number):
     cluster.servers[number].crash()
     cluster.append_to_all()
     cluster.check_all()
+
+
+def test_one_of_two_replicas_is_replaced_by_a_copy_of_the_other_as_the_guide_says(unstarted):
+    cluster = unstarted.start()
+    [log] = logs = cluster.topic("pair", replicas=2)
+    cluster.write(logs, 7, LARGE)
+    holders = [server for server in cluster.running() if log.folder(server.data)]
+    lost, sound = (log.folder(server.data) for server in holders)
+    cluster.damage(holders[0], log, "delete-folder")
+    cluster.wait_for(lambda: [] if "docs/durability.md#damage" in cluster.run(
+        "cluster", "status").stdout else ["the status does not name the guide"])
+    for server in holders:
+        assert server.stop() == 0
+    shutil.copytree(sound, lost)
+    for server in holders:
+        server.start()
+    cluster.wait_until_healthy()
+    cluster.write(logs, 3)
+    cluster.check_records(logs)
+
+
+def test_a_hard_state_that_is_deleted_while_the_server_runs_is_written_again(cluster):
+    server = cluster.servers[3]
+    (server.data / "hardstate").unlink()
+    cluster.wait_for(lambda: [] if (server.data / "hardstate").exists() else ["no hardstate"])
+    numbers = cluster.numbers()
+    server.crash()
+    server.start()
+    cluster.wait_until_healthy()
+    assert cluster.numbers() == numbers

@@ -194,7 +194,7 @@ extension ErrorCode {
                 """
                 Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
                 to accept the loss. Replicated partition: do not repair or restore; it is \
-                rebuilt once the other replicas have a majority (docs/durability.md#damage).
+                rebuilt if the other replicas have a majority (docs/durability.md#damage).
                 """
             )
         case .dataDirectoryLocked:

@@ -15,7 +15,7 @@ struct ServersSimulatorTests {
 
     @Test("pass their checks, and acknowledge records", arguments: [1, 2, 3, 6])
     func passes(servers: Int) throws {
-        let report = try run(UInt64(servers), servers: servers)
+        let report = try run(UInt64(10 + servers), servers: servers)
         #expect(report.records > 0)
         #expect(report.changes > 0)
     }

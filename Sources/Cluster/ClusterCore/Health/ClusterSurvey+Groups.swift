@@ -217,12 +217,17 @@ extension ClusterSurvey {
     /// Names the partitions that one server can stop, although there are enough servers.
     func judgeReplicaCounts(_ health: inout ClusterHealth) {
         guard numbers.count >= 3 else { return }
-        func names(where isWanted: (ReplicaCount) -> Bool) -> [String] {
-            cluster.topics.filter { isWanted($0.replicaCount) }.flatMap { topic in
-                topic.placements.indices
-                    .filter { topic.placements[$0].wanted.voters.count < 3 }
-                    .map { "\(topic.name)-\($0)" }
+        func names(where isWanted: (ReplicaCount, _ voters: Int) -> Bool) -> [String] {
+            cluster.topics.flatMap { topic in
+                topic.placements.indices.filter { number in
+                    let voters = topic.placements[number].wanted.voters.count
+                    return voters < 3 && isWanted(topic.replicaCount, voters)
+                }
+                .map { "\(topic.name)-\($0)" }
             }
+        }
+        func grows(_ count: ReplicaCount, from voters: Int) -> Bool {
+            if case .fixed(let count) = count { count > voters } else { true }
         }
         func report(_ names: [String], isPlanned: Bool, _ remedy: String) {
             guard !names.isEmpty else { return }
@@ -235,10 +240,10 @@ extension ClusterSurvey {
                     remedy: remedy))
         }
         report(
-            names { $0 == .auto }, isPlanned: openCount < 3,
+            names(where: grows), isPlanned: openCount < 3,
             "Wait: they get more as soon as three servers take new replicas.")
         report(
-            names { $0 != .auto }, isPlanned: true,
+            names { !grows($0, from: $1) }, isPlanned: true,
             "Let the cluster choose the number: cordwood topic config TOPIC --set replicas=auto")
     }
 }

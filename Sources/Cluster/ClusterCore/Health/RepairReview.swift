@@ -11,19 +11,23 @@ struct RepairReview {
     /// It gives the reason and the remedy of the first replica that needs an operator, if any does.
     func problem(of server: UInt32, _ failures: [ServerReport.Failure]) -> ClusterProblem {
         let lasting = failures.first { $0.reason.hasSuffix(ServerReport.Failure.keepsFailing) }
+        let kept = failures.first { $0.reason.hasSuffix(ServerReport.Failure.isKept) }
         let single = failures.first { !hasMajority(without: server, $0) }
         let remedy =
-            if lasting != nil {
+            if kept != nil {
+                "Stop the server, move the replica's folder out of the data directory, and start it: the "
+                    + "replica is then rebuilt. `cordwood debug dump` shows the records in the folder."
+            } else if lasting != nil {
                 "Replace the disk, and start the server with an empty data directory."
             } else if single != nil {
-                "Restart the server, which recovers the replicas; its log has the details. If damage "
-                    + "remains, see docs/durability.md."
+                "The other replicas have no majority to rebuild it from. After a failed write or sync, "
+                    + "restart the server. For damaged or missing files, see docs/durability.md#damage."
             } else {
                 "Wait for the repair from the other replicas, and restart no other server: cordwood "
-                    + "cluster status --wait. If it does not end, restart this server."
+                    + "cluster status --wait. If it does not end, see docs/durability.md#damage."
             }
         let names = ClusterSurvey.list(failures.map(name))
-        let reason = (lasting ?? single ?? failures[0]).reason
+        let reason = (kept ?? lasting ?? single ?? failures[0]).reason
         return ClusterProblem(
             .replicasFailed,
             "\(survey.name(server)) has failed or damaged replicas of \(names): \(reason)",

@@ -77,6 +77,8 @@ public struct ServerReport: Sendable, Equatable {
 
         /// The end of the ``reason`` of a replica that is not rebuilt any more.
         package static let keepsFailing = "it was rebuilt three times within an hour"
+        /// The same for a replica whose log contradicts that of its leader.
+        package static let isKept = "its files may hold records that no other replica has"
 
         /// A failure with these values.
         public init(topic: TopicID, partition: UInt32, reason: String) {

@@ -29,6 +29,26 @@ final class PeerDirectory {
         context.command(.refuse(servers))
     }
 
+    /// Throws if `store.id` and `cluster.id` are not those of the server that wrote the metadata log.
+    ///
+    /// Under another number it would open that server's replicas empty, and remove its own.
+    func checkIdentity() throws(Fault) {
+        let (state, identity) = (context.state, context.settings.identity)
+        // A member's directory may be opened without its cluster.
+        if membership == nil, try context.directory.readMembership() != nil { return }
+        guard let cluster = state.clusterID else { return }
+        let isOwn = state.server(identity.server).map { $0.store == identity.store } ?? true
+        let isOther = state.servers.contains {
+            $0.store == identity.store && $0.number != identity.server
+                && $0.start?.incarnation ?? 0 > 0
+        }
+        guard !isOwn || isOther || membership?.cluster ?? cluster != cluster else { return }
+        throw Fault(
+            .dataLoss,
+            "store.id or cluster.id in \(context.directory.path) was damaged or missing: by the metadata "
+                + "log, this is not server \(identity.server) of its cluster")
+    }
+
     /// Whether a removed server is still connected.
     var isParting: Bool { partingTime != nil }
 

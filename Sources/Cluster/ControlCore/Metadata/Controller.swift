@@ -10,7 +10,7 @@ package import Replication
 /// Keeps replicas where they belong and the metadata log small, once a second.
 ///
 /// ```
-/// every server       ends the moves of the groups that it leads, confirms that deleted files are gone
+/// every server       begins and ends the moves of the groups that it leads, confirms that deleted files are gone
 /// the controller     chooses moves and its own voters, raises the feature level, writes snapshots
 /// ```
 final class Controller {
@@ -36,6 +36,7 @@ final class Controller {
     private var goal: GroupGoal?
     private var isKeepingUp = false
     private var isSettling = false
+    private var isConfirming = false
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
@@ -63,6 +64,17 @@ final class Controller {
             return Array(events.prefix(PlacementPlan.movesMax))
         } then: { _ in
             self.isSettling = false
+        }
+    }
+
+    /// Lets leaders here change their groups' members once this server has all placements so far.
+    func confirm(_ goals: [UnconfirmedGoal]) {
+        // A running confirmation began too early for these leaders, which report again.
+        guard !isConfirming else { return }
+        isConfirming = true
+        proposals.catchUp { [self] result in
+            isConfirming = false
+            if case .success = result { context.command(.confirmGoals(goals)) }
         }
     }
 
@@ -130,12 +142,19 @@ final class Controller {
 
     /// Removes the servers that have set their files aside, once their successors have all replicas.
     private func removeSucceeded(in state: ClusterState) -> [ClusterEvent] {
-        state.servers.filter { server in
-            server.mode == .draining && !context.view.controllers.contains(server.number)
-                && state.servers.contains { $0.store == server.store.successor }
-                && !state.hasReplicas(on: server.number)
+        state.servers.compactMap { server -> ClusterEvent? in
+            let heir = state.servers.first { $0.store == server.store.successor }
+            guard heir?.name == server.name, !context.view.isConnected(server.number) else {
+                return nil
+            }
+            guard server.mode == .draining else {
+                return .server(.setMode(server.number, .draining))
+            }
+            let isNeeded =
+                context.view.controllers.contains(server.number)
+                || state.hasReplicas(on: server.number)
+            return isNeeded ? nil : .server(.remove(server.number))
         }
-        .map { .server(.remove($0.number)) }
     }
 
     private func chooseVoters(_ state: ClusterState, silent: Set<UInt32>, lost: Set<UInt32>) {

@@ -97,6 +97,7 @@ package final class ControlNode {
                 throw Fault(error, of: "the metadata log")
             }
         }
+        try peers.checkIdentity()
         gate.follow()
         peers.connect()
         try reconciler.start()
@@ -145,6 +146,7 @@ package final class ControlNode {
         switch report {
         case .controlling(let leadership): metadata.leadership = leadership
         case .settled(let groups): controller.settle(groups)
+        case .unconfirmed(let goals): controller.confirm(goals)
         case .expired(let records): retention.submit(records)
         case .unsound(let replicas): rebuilds.submit(replicas)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)

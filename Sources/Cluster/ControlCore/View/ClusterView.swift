@@ -152,7 +152,9 @@ package struct ClusterView: Sendable {
         case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
-        case .elected, .controlling, .settled, .expired, .transferEnded, .unsound, .failed: break
+        case .elected, .controlling, .settled, .unconfirmed, .expired, .transferEnded, .unsound,
+            .failed:
+            break
         }
     }
 

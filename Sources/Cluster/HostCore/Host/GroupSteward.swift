@@ -9,6 +9,9 @@ internal import Replication
 /// Brings each group that is led here to its ``GroupGoal``: its members, then its leader.
 ///
 /// A step that cannot be made yet is refused by the group, and tried again at the next look.
+///
+/// Invariant: a leader changes the members only by a goal that was current at some moment of its term. An
+/// older one could undo an earlier leader's change, after which the replicas that it brings back are removed.
 final class GroupSteward {
     /// The steward's state for an open replica.
     private final class Charge {
@@ -20,6 +23,9 @@ final class GroupSteward {
         var inSync: (term: Term, servers: [UInt32])?
         /// When the replica was elected or began a transfer, in milliseconds of the monotonic clock.
         var lastTransfer: Int64?
+
+        /// The term in which the goal was last confirmed to be current.
+        var confirmedTerm: Term?
 
         init(syncingAlone: SyncPolicy) { self.syncingAlone = syncingAlone }
     }
@@ -63,12 +69,24 @@ final class GroupSteward {
         version &+= 1
     }
 
+    /// Takes the first step to goals that are current, if their groups still have these leaders.
+    func confirm(_ goals: [UnconfirmedGoal]) {
+        for goal in goals {
+            guard let replica = node.replica(of: goal.group), replica.isReady,
+                replica.raft.term == goal.term
+            else { continue }
+            charges[goal.group]?.confirmedTerm = goal.term
+            changeMembers(of: replica)
+        }
+    }
+
     func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
 
     /// Looks at the replicas for which something may have changed, and returns them.
     func tend(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [SettledGroup] = []
+        var unconfirmed: [UnconfirmedGoal] = []
         for replica in node.sortedReplicas {
             guard let charge = charges[replica.group],
                 charge.attention.isDue(inputCount: replica.inputCount, view: version)
@@ -77,11 +95,24 @@ final class GroupSteward {
             tendSyncing(of: replica)
             if isUnfinished(replica) { charge.attention.renew() }
             guard replica.isReady else { continue }
-            if let group = tendMembers(of: replica) { settled.append(group) }
+            let (group, term) = (replica.group, replica.raft.term)
+            if let goal = goals[group], let wanted = goal.members, replica.raft.membersAreSettled {
+                if replica.raft.configuration == wanted {
+                    if goal.assignment > 0 {
+                        settled.append(SettledGroup(group: group, assignment: goal.assignment))
+                    }
+                } else if group == .metadata || charge.confirmedTerm == term {
+                    // The controller's own state is current.
+                    changeMembers(of: replica)
+                } else {
+                    unconfirmed.append(UnconfirmedGoal(group: group, term: term))
+                }
+            }
             watchFollowers(of: replica, charge, into: &reports)
         }
         moveLeaders(of: active)
         if !settled.isEmpty { reports.append(.settled(settled)) }
+        if !unconfirmed.isEmpty { reports.append(.unconfirmed(unconfirmed)) }
         return active
     }
 
@@ -107,27 +138,22 @@ final class GroupSteward {
 
     // MARK: Members
 
-    /// Takes the next step to the wanted members; returns the group if it has them.
-    private func tendMembers(of replica: Replica) -> SettledGroup? {
-        guard let goal = goals[replica.group], let wanted = goal.members,
-            replica.raft.membersAreSettled
-        else { return nil }
-        let current = replica.raft.configuration
-        guard current != wanted else {
-            return goal.assignment > 0
-                ? SettledGroup(group: replica.group, assignment: goal.assignment) : nil
+    /// Takes the next step to the wanted members.
+    private func changeMembers(of replica: Replica) {
+        guard let wanted = goals[replica.group]?.members, replica.raft.membersAreSettled else {
+            return
         }
+        let current = replica.raft.configuration
         // Other replicas count on what this one calls durable.
         guard replica.syncing == .always, replica.isSynced,
             let next = MemberPlan.next(
                 current: (current.voters, current.learners),
                 wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
-        else { return nil }
+        else { return }
         // A quiet group does not notice that a learner has caught up.
         node.perform(.wake, of: replica.group)
         node.perform(
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
-        return nil
     }
 
     // MARK: Syncing

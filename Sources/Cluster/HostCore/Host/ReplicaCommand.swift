@@ -29,6 +29,8 @@ package enum ReplicaCommand: Sendable {
 package enum HostCommand: Sendable {
     /// Set the state to which the leader of a group brings it; `nil` for none.
     case setGoal(GroupGoal?, of: GroupID)
+    /// Act on the goals of a ``ReplicaReport/unconfirmed(_:)``: the earlier commands have made them current.
+    case confirmGoals([UnconfirmedGoal])
     case setLeaderPolicy(LeaderPolicy)
     /// Exchange no more messages with these servers, which were given up for good.
     case refuse(Set<UInt32>)
@@ -49,7 +51,8 @@ package enum HostCommand: Sendable {
     package var isUrgent: Bool {
         switch self {
         case .peerFound, .peerLost, .peerClock, .stop, .rebuild, .check: true
-        case .setGoal, .setLeaderPolicy, .refuse, .applyRetention, .setCopyRate: false
+        case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .setCopyRate:
+            false
         }
     }
 }

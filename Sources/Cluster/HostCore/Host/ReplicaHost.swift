@@ -99,6 +99,7 @@ package final class ReplicaHost {
     package func perform(_ command: HostCommand) {
         switch command {
         case .setGoal(let goal, let group): steward.setGoal(goal, of: group)
+        case .confirmGoals(let goals): steward.confirm(goals)
         case .setLeaderPolicy(let policy): steward.policy = policy
         case .refuse(let servers): lost = servers
         case .peerFound(let server): node.peerIsFound(UInt64(server))

@@ -21,6 +21,8 @@ package enum ReplicaReport: Sendable {
     case controlling((term: Term, end: Offset)?)
     /// Groups led here have the members of their assignments; repeated until their goals change.
     case settled([SettledGroup])
+    /// Groups led here need other members, if their goals are current; repeated until confirmed.
+    case unconfirmed([UnconfirmedGoal])
     /// Records exceed their retention, if the settings are current.
     case expired([ExpiredRecords])
     /// A group of a ``HostRequest/handOver`` has another leader, or keeps this one.
@@ -44,6 +46,12 @@ package enum ReplicaReport: Sendable {
 package struct SettledGroup: Sendable, Equatable {
     package var group: GroupID
     package var assignment: UInt32
+}
+
+/// A group whose leader here has not learned in its term whether its goal is current.
+package struct UnconfirmedGoal: Sendable, Equatable {
+    package var group: GroupID
+    package var term: Term
 }
 
 /// A replica that is left after other servers were lost, with the offset after its last record.

@@ -11,6 +11,8 @@ package enum RepairWork: Sendable {
     /// Remove the replica if it is open, set its files aside, and open it again with these
     /// ``ReplicaSpec/formerMembers``.
     case rebuild(GroupID, formerMembers: [ReplicaID])
+    /// Mark the replica on the disk as one that has to catch up.
+    case mark(GroupID)
     /// Remove the files that were set aside: the new copy is complete.
     case removeAside(GroupID)
     /// An event for logs and metrics.

@@ -25,6 +25,8 @@ package final class ReplicaRepairs {
     private struct Case {
         /// The reason why the replica has to be copied anew.
         var flaw: String?
+        /// Whether its log contradicts the leader's, so that it may be the only one with some records.
+        var isContradicted = false
         var isUnopened = false
         var isRebuilding = false
         /// When entries were found to be damaged that are not rewritten yet.
@@ -98,6 +100,12 @@ package final class ReplicaRepairs {
         case .unreadable(let index):
             suspect(replica.group, store: replica.log.storePath(of: index))
         case .repaired: endRewrite(of: replica)
+        case .observed(.lostEntries) where replica.raft.hasLostEntries:
+            cases[replica.group, default: Case()].isRebuilding = true
+            work.append(.mark(replica.group))
+        case .failed(.unusable(let path, let reason)):
+            guard hasPeers, cases[replica.group]?.flaw == nil else { return }
+            cases[replica.group] = Case(flaw: "\(path) \(reason)", isContradicted: true)
         case .failed(let error):
             guard hasPeers, replica.log.failure?.isPassing != true else { return }
             condemn(replica.group, because: error.description)
@@ -207,7 +215,8 @@ package final class ReplicaRepairs {
 
     /// A replica that has to be copied anew, and may be.
     private func state(of group: GroupID) -> UnsoundReplica? {
-        guard let found = cases[group], found.flaw != nil, !keepsFailing(group),
+        guard let found = cases[group], found.flaw != nil, !found.isContradicted,
+            !keepsFailing(group),
             node.journal.failure == nil
         else { return nil }
         guard let replica = node.replica(of: group) else {
@@ -263,7 +272,9 @@ package final class ReplicaRepairs {
     package var failures: [ServerReport.Failure] {
         cases.sorted { $0.key < $1.key }.compactMap { group, found in
             let reason: String
-            if let flaw = found.flaw {
+            if let flaw = found.flaw, found.isContradicted {
+                reason = "\(flaw); \(ServerReport.Failure.isKept)"
+            } else if let flaw = found.flaw {
                 reason =
                     keepsFailing(group) ? "\(flaw); \(ServerReport.Failure.keepsFailing)" : flaw
             } else if found.isRebuilding {

@@ -133,6 +133,11 @@ package struct ReplicaSpec: Sendable, Equatable {
         try onDisk { () throws(FileError) in try aside(in: directory).fill() }
     }
 
+    /// Has the replica start without a vote until ``removeAside(in:)``; blocks.
+    package func markIncomplete(in directory: DataDirectory) throws(Fault) {
+        try onDisk { () throws(FileError) in try aside(in: directory).make() }
+    }
+
     /// Removes the files that were set aside; blocks.
     package func removeAside(in directory: DataDirectory) throws(Fault) {
         try onDisk { () throws(FileError) in try aside(in: directory).remove() }

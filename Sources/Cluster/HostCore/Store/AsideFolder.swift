@@ -27,10 +27,15 @@ struct AsideFolder {
     /// The replica's earlier folder, inside of this one.
     private var keptPath: String { path + "/log" }
 
-    /// Takes the replica's files; after an unfinished rebuild it keeps the earlier ones instead.
-    func fill() throws(FileError) {
+    /// Makes the folder, durably.
+    func make() throws(FileError) {
         try files.createDirectory(path)
         try files.syncDirectory(parent)
+    }
+
+    /// Takes the replica's files; after an unfinished rebuild it keeps the earlier ones instead.
+    func fill() throws(FileError) {
+        try make()
         if try files.status(of: keptPath) != nil {
             try files.removeTree(logPath)
         } else if try files.status(of: logPath) != nil {

@@ -70,20 +70,18 @@ extension DataDirectory {
             && replica.isAlone
     }
 
-    /// Whether the journal is damaged, or missing although the store's server may have voted.
+    /// Whether the journal is damaged, or cut or missing although the store's server may have voted.
     var hasLostVotes: Bool {
         do throws(HardStateError) {
-            _ = try HardStateJournal.records(in: path, on: fileSystem)
-        } catch {
-            if case .promiseLost = error { return true }
+            // The start has reported a membership that cannot be read.
+            if (try? readMembership())?.mayHaveVoted == true {
+                try HardStateJournal.checkVotes(in: path, on: fileSystem)
+            } else {
+                _ = try HardStateJournal.records(in: path, on: fileSystem)
+            }
             return false
-        }
-        do {
-            return try fileSystem.status(of: journalPath) == nil
-                && readMembership()?.mayHaveVoted == true
         } catch {
-            // The start has reported it.
-            return false
+            return if case .promiseLost = error { true } else { false }
         }
     }
 }

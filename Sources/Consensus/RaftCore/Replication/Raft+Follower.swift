@@ -10,6 +10,12 @@ extension Raft {
         announcedCommit = max(announcedCommit, append.commit)
         // Ignore appends while a snapshot is being installed; the leader retries.
         guard installing == nil else { return }
+        if append.previousIndex > startIndex, append.previousIndex <= commit,
+            append.previousTerm != .zero, let known = knownTerm(at: append.previousIndex),
+            known != append.previousTerm
+        {
+            return halt(.committedConflict, into: &effects)
+        }
         guard append.lastIndex >= commit else {
             // All of these entries are committed here: the message is old, or the leader is
             // probing.

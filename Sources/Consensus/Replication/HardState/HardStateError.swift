@@ -16,8 +16,7 @@ extension HardStateError: CustomStringConvertible {
         switch self {
         case .file(let error): "\(error)"
         case .promiseLost(let path, let record):
-            "\(path) is damaged at record \(record): votes may be forgotten that others rely on; "
-                + "give the node an empty data directory, so that it comes back as a new one"
+            "\(path) is damaged at record \(record): votes may be forgotten that others rely on"
         case .unsupportedFormat(let path, let version):
             "\(path) has format version \(version), which is newer than this program"
         }

@@ -51,6 +51,8 @@ public final class HardStateJournal {
     /// The number of records known to be durable.
     public private(set) var syncedCount: UInt64
     private var ticketIsOut = false
+    /// Whether the next sync rewrites the file, whatever its size.
+    package var wantsRewrite = false
     /// The error that made the journal fail.
     public private(set) var failure: FileError?
 
@@ -101,6 +103,13 @@ public final class HardStateJournal {
         try read(directory + "/" + name, on: fileSystem, mayBeMissing: true).last
     }
 
+    /// Throws if the journal of a store whose votes others rely on is damaged, cut or missing.
+    package static func checkVotes(in directory: String, on fileSystem: any FileSystem)
+        throws(HardStateError)
+    {
+        _ = try read(directory + "/" + name, on: fileSystem, mayBeMissing: false)
+    }
+
     private static func read(
         _ path: String, on fileSystem: any FileSystem, mayBeMissing: Bool
     ) throws(HardStateError) -> HardStateContent {
@@ -113,9 +122,23 @@ public final class HardStateJournal {
         } catch {
             throw .file(error)
         }
-        if let bytes { return try HardStateContent(bytes, path: path) }
+        if let bytes {
+            let content = try HardStateContent(bytes, path: path)
+            guard mayBeMissing || !isCut(bytes) else {
+                throw .promiseLost(path: path, record: UInt64(bytes.count / HardStateRecord.size))
+            }
+            return content
+        }
         guard mayBeMissing else { throw .promiseLost(path: path, record: 0) }
         return HardStateContent()
+    }
+
+    /// Whether a file ends where neither a crash nor a failed write can end it.
+    ///
+    /// It never becomes shorter than the reserve, and a crash tears it only between two sectors.
+    private static func isCut(_ bytes: [UInt8]) -> Bool {
+        bytes.count < reserve
+            || bytes.suffix(bytes.count % HardStateRecord.size).contains { $0 != 0 }
     }
 
     // MARK: Reading
@@ -177,6 +200,8 @@ public final class HardStateJournal {
     private func undo(_ error: FileError, to size: UInt64) throws(FileError) -> Never {
         do throws(FileError) {
             try file.truncate(to: size)
+            // A shorter file would pass for one that was cut.
+            if size < reserve { try file.truncate(to: UInt64(reserve)) }
             fileSize = size
         } catch let second {
             failure = second
@@ -189,7 +214,7 @@ public final class HardStateJournal {
     // MARK: Syncing
 
     /// Whether the journal has unsynced records.
-    public var needsSync: Bool { failure == nil && syncedCount < count }
+    public var needsSync: Bool { failure == nil && (syncedCount < count || wantsRewrite) }
 
     /// Begins a sync of all records so far; returns `nil` if none are pending or a sync is running.
     ///
@@ -220,13 +245,16 @@ public final class HardStateJournal {
         }
     }
 
-    /// Rewrites the file if it is too large and more than half of its records are obsolete.
+    /// Rewrites the file if it is too large and more than half of its records are obsolete, or if
+    /// that is wanted.
     ///
     /// The old file stays in effect until the next ticket has run.
     private func compactIfLarge() {
-        guard count * UInt64(HardStateRecord.size) >= sizeMax, count >= compactionFloor,
-            UInt64(content.records.count) * 2 < count
-        else { return }
+        let isLarge =
+            count * UInt64(HardStateRecord.size) >= sizeMax && count >= compactionFloor
+            && UInt64(content.records.count) * 2 < count
+        guard isLarge || wantsRewrite else { return }
+        wantsRewrite = false
         content.tidy()
         let (bytes, newCount) = content.file(reserve: reserve)
         do throws(FileError) {

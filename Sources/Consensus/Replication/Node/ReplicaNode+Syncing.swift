@@ -122,6 +122,12 @@ extension ReplicaNode {
 
     // MARK: The journal
 
+    /// Has the journal's file written again from memory, after it was damaged or removed.
+    package func rewriteJournal() {
+        journal.wantsRewrite = true
+        scheduler.markDirty(.journal)
+    }
+
     /// Asks for a record in the journal at the end of the turn.
     func ask(_ record: HardStateRecord, of replica: Replica? = nil, version: UInt64 = 0) {
         // A later record replaces an earlier one of the same group, which bounds the queue.

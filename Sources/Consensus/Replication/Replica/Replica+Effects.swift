@@ -71,9 +71,11 @@ extension Replica {
             outputs.append(.event(.observed(observation)))
             guard case .halted(let reason) = observation else { return }
             failureIsTold = true
-            fail(
-                .unusable(path: log.directory, reason: "contradicts another replica: \(reason)"),
-                into: &outputs)
+            let error: LogError =
+                reason == .membersWereUnreadable
+                ? .failed(FileError(.read, log.directory, code: 0, reason: .inputOutput))
+                : .unusable(path: log.directory, reason: "contradicts another replica: \(reason)")
+            fail(error, into: &outputs)
         }
     }
 

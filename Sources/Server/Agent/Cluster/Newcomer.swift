@@ -57,7 +57,7 @@ struct Newcomer {
             throw rejoining.failure("no other server of its cluster is known or has called")
         }
         logger.critical(
-            "the votes or the metadata log of this server are damaged; it asks to join its cluster anew",
+            "the votes, the identity or the metadata log of this server are damaged; it asks to join its cluster anew",
             metadata: ["error": "\(damage.message)", "err_code": "\(damage.code.text)"])
         guard
             let state = try await findCluster(

@@ -27,7 +27,10 @@ struct Rejoining: Sendable {
     /// The folder that gets the damaged store's files.
     var asidePath: String { damaged.asidePath }
 
-    func belongs(to cluster: StoreID) -> Bool { damaged.membership?.cluster == cluster }
+    /// Whether the server may belong to a cluster; one without `cluster.id` has taken itself for a founder.
+    func belongs(to cluster: StoreID) -> Bool {
+        [cluster, damaged.id].contains(damaged.membership?.cluster)
+    }
 
     /// Throws once the attempt has taken too long.
     func checkTime(waitingFor reason: String) throws(Fault) {
@@ -37,10 +40,11 @@ struct Rejoining: Sendable {
 
     /// Throws if the cluster has admitted the successor beside the member, not in its place.
     func checkTakeover(in state: ClusterState) throws(Fault) {
-        guard let old = state.servers.first(where: { $0.store == damaged.id }),
-            old.mode != .draining
-        else { return }
-        throw failure("its node.id was \(old.name), and has changed")
+        guard let old = state.servers.first(where: { $0.store == damaged.id }) else {
+            guard state.clusterID != damaged.membership?.cluster else { return }
+            throw failure("it was no member of the cluster of its seeds")
+        }
+        if old.mode != .draining { throw failure("its node.id was \(old.name), and has changed") }
     }
 
     /// The error with which the start fails.
@@ -50,6 +54,6 @@ struct Rejoining: Sendable {
             hint:
                 "Keep the data directory: it may hold the only copy of some records. If `cordwood cluster "
                 + "status` shows other servers down, start them, then this one. If the cluster needs this "
-                + "server, or has no other, see docs/durability.md.")
+                + "server, or has no other, see docs/durability.md#damage.")
     }
 }

@@ -17,7 +17,7 @@ extension StorageEvent {
     private var level: Logger.Level {
         switch self {
         case .replica(_, .lostEntries), .replica(_, .halted), .repair(_, .damageFound),
-            .repair(_, .rebuildNeeded), .asideNotRemoved:
+            .repair(_, .rebuildNeeded), .asideNotRemoved, .lossNotMarked, .journalRewritten:
             .error
         case .repair(_, .keepsFailing): .critical
         case .repair: .notice
@@ -78,6 +78,9 @@ extension StorageEvent {
         case .scrubFoundDamage: "the scrubber found damaged records"
         case .scrubFailed: "the scrubber cannot read a partition"
         case .repair(_, let event): event.message
+        case .lossNotMarked:
+            "cannot record that a replica lacks records; do not restart the server until it has caught up"
+        case .journalRewritten: "the journal of votes is damaged; writing it again from memory"
         case .asideNotRemoved:
             "cannot remove the earlier files of a rebuilt replica; the next start tries again"
         case .replica(_, let observation): observation.message
@@ -100,6 +103,7 @@ extension StorageEvent {
             ["data_dir": "\(path)", "err_code": "\(fault.code.text)"]
         case .journalDamaged(let error, let path):
             ["error": "\(error)", "aside": "\(path)", "err_code": "\(ErrorCode.dataLoss.text)"]
+        case .journalRewritten(let error): ["error": "\(error)"]
         case .journalFailed(let error):
             ["error": "\(error)", "err_code": "\(ErrorCode.storageFailed.text)"]
         case .checkpointLost(let partition), .reopened(let partition):
@@ -114,7 +118,7 @@ extension StorageEvent {
                 "err_code": "\(ErrorCode.dataLoss.text)",
             ]
         case .openingFailed(let partition, let fault), .reopeningFailed(let partition, let fault),
-            .asideNotRemoved(let partition, let fault):
+            .asideNotRemoved(let partition, let fault), .lossNotMarked(let partition, let fault):
             [
                 "partition": "\(partition.name)", "error": "\(fault.message)",
                 "err_code": "\(fault.code.text)",
@@ -178,7 +182,7 @@ extension RepairEvent {
         case .damageFound: "a segment is damaged; fetching the records from another replica"
         case .repaired: "damaged records were repaired"
         case .rebuildNeeded:
-            "a replica is unusable; it is rebuilt as soon as its group has a majority without it"
+            "a replica is unusable; it is rebuilt if the other replicas have a majority without it"
         case .rebuildBegan: "rebuilding a replica; its files are kept until the copy is complete"
         case .rebuilt: "a replica was rebuilt"
         case .keepsFailing:

@@ -33,6 +33,8 @@ enum StorageEvent: Sendable {
 
     /// The damaged journal was renamed, and a new one begun.
     case journalDamaged(HardStateError, movedTo: String)
+    /// The journal's file was damaged while the server ran.
+    case journalRewritten(HardStateError)
     case journalFailed(FileError)
 
     // MARK: Opening and closing logs
@@ -72,6 +74,7 @@ enum StorageEvent: Sendable {
     /// A step of a repair from other replicas.
     case repair(Partition, RepairEvent)
     case asideNotRemoved(Partition, Fault)
+    case lossNotMarked(Partition, Fault)
     /// An event of a replica's Raft core.
     case replica(Partition, Observation)
 }

@@ -38,6 +38,30 @@ struct AsideRemovalJob: BackgroundJob {
     }
 }
 
+/// Reads the journal of votes, which the log thread can write anew from its memory.
+struct JournalCheckJob: BackgroundJob {
+    var damage: HardStateError?
+
+    var kind: JobKind { .check }
+
+    mutating func run(on disk: DiskContext) {
+        do throws(HardStateError) {
+            try HardStateJournal.checkVotes(in: disk.directory.path, on: disk.directory.fileSystem)
+        } catch {
+            if case .promiseLost = error { damage = error }
+        }
+    }
+
+    func apply(to thread: inout LogThread) {
+        // Another volume may lie where the data directory was.
+        guard let damage, !thread.isStopping, !thread.disk.isRetired, thread.disk.isInPlace() else {
+            return
+        }
+        thread.disk.observe(.journalRewritten(damage))
+        thread.node.rewriteJournal()
+    }
+}
+
 extension LogThread {
     /// Performs the work of the host's repairs.
     mutating func performRepairs() {
@@ -45,6 +69,7 @@ extension LogThread {
             switch work {
             case .check(let check): jobs.add(CheckJob(check: check))
             case .rebuild(let group, let members): rebuild(group, formerMembers: members)
+            case .mark(let group): if let log = log(of: group) { markIncomplete(log) }
             case .removeAside(let group):
                 guard let log = log(of: group) else { continue }
                 jobs.add(AsideRemovalJob(partition: log.partition, spec: log.spec))
@@ -56,6 +81,14 @@ extension LogThread {
                 if case .repaired = event { partition.noteRepair() }
                 disk.observe(.repair(partition, event))
             }
+        }
+    }
+
+    private func markIncomplete(_ log: PartitionReplica) {
+        do throws(Fault) {
+            try log.spec.markIncomplete(in: disk.directory)
+        } catch {
+            disk.observe(.lossNotMarked(log.partition, error))
         }
     }
 

@@ -93,6 +93,9 @@ struct ScrubJob: BackgroundJob {
 
     func apply(to thread: inout LogThread) {
         thread.scrubber.end(reachedBy: next)
+        if next == nil, thread.shard.hasPeers, !thread.isStopping {
+            thread.jobs.add(JournalCheckJob())
+        }
         for (partition, error) in findings {
             // Retention, or a leader's conflicting entries, may have removed what was read.
             guard let log = thread.log(of: partition), let path = error.path,

@@ -440,6 +440,10 @@ final class ShardThread {
                     revivals[place].spec.formerMembers = members
                     (revivals[place].awaitsRebuild, revivals[place].setsAside) = (false, true)
                 }
+            case .mark(let group):
+                // A real server only logs the failure too.
+                try? host.node.replica(of: group)?.callers?.spec.markIncomplete(
+                    in: process.directory)
             case .removeAside(let group):
                 // Only a stopped disk fails here, and the next start tries again.
                 try? host.node.replica(of: group)?.callers?.spec.removeAside(in: process.directory)

@@ -295,7 +295,7 @@ struct ClusterSurveyTests {
             return survey.health.problems.first { $0.kind == .replicasFailed }?.remedy ?? ""
         }
         #expect(remedy(voters: [1, 2, 3], reason: "cut").hasPrefix("Wait for the repair"))
-        #expect(remedy(voters: [1, 2], reason: "cut").hasPrefix("Restart the server"))
+        #expect(remedy(voters: [1, 2], reason: "cut").contains("restart the server. For"))
         #expect(
             remedy(voters: [1, 2, 3], reason: ServerReport.Failure.keepsFailing)
                 .hasPrefix("Replace the disk"))
@@ -447,6 +447,11 @@ struct ClusterSurveyTests {
         #expect(survey.servers.map(\.state) == [.connected, .silent, .down])
         #expect(survey.servers.map(\.replicaCount) == [2, 2, 0])
         #expect(survey.servers.map(\.leaderCount) == [1, 0, 0])
+        survey.cluster.apply(
+            .topic(
+                .configure(
+                    id: Self.topic, set: [TopicOverride(name: "replicas", value: "3")], reset: [])))
+        #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
     }
 
     @Test("tells of replicas that are not there yet")

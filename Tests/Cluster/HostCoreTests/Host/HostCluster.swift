@@ -23,6 +23,9 @@ final class HostCluster {
     /// The senders and receivers of all messages so far.
     var routes: Set<[UInt64]> = []
 
+    /// Whether the servers reach a controller, which confirms that the goals are current.
+    var confirmsGoals = true
+
     static func id(_ server: UInt32) -> ReplicaID {
         ReplicaID(server, of: StoreID(rawValue: UInt128(server)), assignment: 1)
     }
@@ -88,8 +91,12 @@ final class HostCluster {
                 for message in arriving where message.to == server { host.receive(message) }
                 if now.isMultiple(of: 1000) { _ = host.tend() }
                 let outputs = host.endTurn()
-                reports[server, default: []] += host.takeReports()
+                let new = host.takeReports()
+                reports[server, default: []] += new
                 for output in outputs { perform(output, at: host.node) }
+                for case .unconfirmed(let goals) in new where confirmsGoals {
+                    host.perform(.confirmGoals(goals))
+                }
             }
         }
     }

@@ -46,6 +46,27 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 1) == [])
     }
 
+    @Test("changes no members by a goal that is not confirmed in the leader's term")
+    func outdatedGoal() throws {
+        let cluster = try HostCluster()
+        cluster.confirmsGoals = false
+        cluster.perform(.setGoal(GroupGoal(members: members([1, 2]), assignment: 2), of: group))
+        cluster.run(seconds: 3)
+        let earlier = cluster.take(from: 1) {
+            if case .unconfirmed(let goals) = $0 { goals } else { nil }
+        }
+        for server: UInt32 in [2, 1] {
+            _ = try cluster[cluster.leaders[0]].respond(to: .transfer(group, to: server))
+            cluster.run(seconds: 1)
+        }
+        cluster[1].perform(.confirmGoals(try #require(earlier.last)))
+        cluster.run(seconds: 3)
+        #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
+        cluster.confirmsGoals = true
+        cluster.run(seconds: 3)
+        #expect(cluster.replica(1).raft.configuration == members([1, 2]))
+    }
+
     @Test("reports the voters in sync once, and again after a change")
     func inSync() throws {
         let cluster = try HostCluster()

@@ -54,6 +54,21 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == [])
     }
 
+    @Test("refuses the journal of a member that is cut", arguments: [128, 4089, 4096, 65_535])
+    func cutJournal(size: Int) throws {
+        let directory = try open()
+        _ = try directory.openJournal(now: .none) { _, _ in }
+        var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
+        membership.lineage.add(StartID(incarnation: 1, mark: 1))
+        try directory.write(membership)
+        _ = try directory.openJournal(now: .none) { _, _ in }
+        disk.truncate("/data/hardstate", to: size)
+        let fault = try #require(throws: Fault.self) {
+            _ = try directory.openJournal(now: .none) { _, _ in }
+        }
+        #expect(DamagedStore(directory).explains(fault))
+    }
+
     @Test("takes no step of a store's replacement that would let it start without its votes")
     func replacement() throws {
         for calls in 1... {

@@ -33,7 +33,7 @@ struct StorageEventTests {
             (
                 .storageFailed(partition, error),
                 "critical: storage failed; the partition takes no records until the server is "
-                    + "restarted err_code=CW-2002 error=\(error) partition=logs-3"
+                    + "restarted or the replica is rebuilt err_code=CW-2002 error=\(error) partition=logs-3"
             ),
             (
                 .datedInFuture(partition, latest: Timestamp(milliseconds: 9)),
