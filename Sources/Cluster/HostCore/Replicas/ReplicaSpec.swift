@@ -128,9 +128,14 @@ package struct ReplicaSpec: Sendable, Equatable {
         AsideFolder(of: path(in: directory), on: directory.fileSystem)
     }
 
-    /// Moves the files of the closed replica away, so that it opens empty and is rebuilt; blocks.
-    package func setAside(in directory: DataDirectory) throws(Fault) {
-        try onDisk { () throws(FileError) in try aside(in: directory).fill() }
+    /// Prepares another attempt to open the replica; blocks.
+    ///
+    /// - Parameter settingAside: Whether to move its files away, so that it opens empty and is rebuilt.
+    package func prepareReopening(in directory: DataDirectory, settingAside: Bool) throws(Fault) {
+        try onDisk { () throws(FileError) in
+            // The failed attempt may have made the folder without a sync.
+            try settingAside ? aside(in: directory).fill() : directory.syncPartitions()
+        }
     }
 
     /// Has the replica start without a vote until ``removeAside(in:)``; blocks.

@@ -23,8 +23,10 @@ extension DataDirectory {
     ) throws(Fault) -> HardStateJournal {
         let membership = try readMembership()
         do throws(HardStateError) {
-            return try HardStateJournal(
-                directory: path, on: fileSystem, mayBeMissing: membership?.mayHaveVoted != true)
+            if membership?.mayHaveVoted == true {
+                try HardStateJournal.checkVotes(in: path, on: fileSystem)
+            }
+            return try HardStateJournal(directory: path, on: fileSystem)
         } catch {
             switch error {
             case .file(let error): throw Self.unusable(error)

@@ -85,6 +85,8 @@ package struct DataDirectory: Sendable {
             try fileSystem.createDirectory(path + "/partitions")
             if found == nil { try file.write(StoreMark(id: newID).lines) }
             try fileSystem.syncDirectory(path)
+            // A killed server may have left folders that are only in the page cache.
+            try syncPartitions()
         } catch {
             throw Self.unusable(error)
         }

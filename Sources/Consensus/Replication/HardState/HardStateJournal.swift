@@ -107,11 +107,11 @@ public final class HardStateJournal {
     package static func checkVotes(in directory: String, on fileSystem: any FileSystem)
         throws(HardStateError)
     {
-        _ = try read(directory + "/" + name, on: fileSystem, mayBeMissing: false)
+        _ = try read(directory + "/" + name, on: fileSystem, mayBeMissing: false, refusesCut: true)
     }
 
     private static func read(
-        _ path: String, on fileSystem: any FileSystem, mayBeMissing: Bool
+        _ path: String, on fileSystem: any FileSystem, mayBeMissing: Bool, refusesCut: Bool = false
     ) throws(HardStateError) -> HardStateContent {
         var bytes: [UInt8]?
         do throws(FileError) {
@@ -124,7 +124,7 @@ public final class HardStateJournal {
         }
         if let bytes {
             let content = try HardStateContent(bytes, path: path)
-            guard mayBeMissing || !isCut(bytes) else {
+            guard !refusesCut || !isCut(bytes) else {
                 throw .promiseLost(path: path, record: UInt64(bytes.count / HardStateRecord.size))
             }
             return content

@@ -33,7 +33,7 @@ struct ReopeningJob: BackgroundJob {
 
     mutating func run(on disk: DiskContext) {
         do throws(Fault) {
-            if setsAside { try spec.setAside(in: disk.directory) }
+            try spec.prepareReopening(in: disk.directory, settingAside: setsAside)
         } catch {
             outcome = .failure(error)
             return

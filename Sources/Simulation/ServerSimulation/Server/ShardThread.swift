@@ -93,9 +93,10 @@ final class ShardThread {
                 return process.after(5) { [self] in open(specs, areNew: areNew, then: resume) }
             }
             // After a failure each replica makes its own folder, or fails too.
-            if areNew { try? process.directory.make(specs.compactMap(\.folder)) }
+            let isPrepared =
+                !areNew || (try? process.directory.make(specs.compactMap(\.folder))) != nil
             for spec in specs {
-                switch openPartition(Revival(spec: spec)) {
+                switch openPartition(Revival(spec: spec), isPrepared: isPrepared) {
                 case .success(let replica):
                     submit { $0.add(replica, spec, for: ReplicaCallers(spec)) }
                 case .failure(let fault):
@@ -107,9 +108,14 @@ final class ShardThread {
     }
 
     /// Opens a log; only a planned fault of the disk may prevent that.
-    private func openPartition(_ revival: Revival) -> Result<Replica, Fault> {
+    private func openPartition(_ revival: Revival, isPrepared: Bool = false) -> Result<
+        Replica, Fault
+    > {
         do throws(Fault) {
-            if revival.setsAside { try revival.spec.setAside(in: process.directory) }
+            if !isPrepared {
+                try revival.spec.prepareReopening(
+                    in: process.directory, settingAside: revival.setsAside)
+            }
             return .success(try openReplica(revival.spec))
         } catch {
             let machine = process.machine

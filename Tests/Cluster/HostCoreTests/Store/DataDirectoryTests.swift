@@ -40,6 +40,22 @@ struct DataDirectoryTests {
         #expect(try open().readFeatureLevel() == 3)
     }
 
+    @Test(
+        "makes the folders durable that a killed server has left",
+        arguments: 1...8 as ClosedRange<UInt64>)
+    func unsyncedFolder(seed: UInt64) throws {
+        let disk = SimulatedFileSystem(seed: seed)
+        for isFirst in [true, false] {
+            _ = try DataDirectory.lock("/data", on: disk)
+            _ = try DataDirectory("/data", on: disk, newID: StoreID(rawValue: 7))
+            guard isFirst else { break }
+            try disk.createDirectory("/data/partitions/new")
+            disk.crashKeepingCache()
+        }
+        disk.crash()
+        #expect(try disk.list("/data/partitions") == ["new"])
+    }
+
     @Test("removes a replica with its subfolders and the files that were set aside")
     func removal() throws {
         let directory = try open()
