@@ -274,7 +274,12 @@ package struct ClusterView: Sendable {
     /// The latest leader of a group that this server has heard of, directly or by another server.
     package func leader(of group: GroupID) -> Leader? {
         relayedLeader(of: group).map { Leader(server: $0.server, term: $0.note.term) }
-            ?? doubtedLeader(of: group) ?? leaders[group]
+            ?? directLeader(of: group)
+    }
+
+    /// The leader that this server names without the help of another server, and passes on to others.
+    private func directLeader(of group: GroupID) -> Leader? {
+        doubtedLeader(of: group) ?? leaders[group]
     }
 
     /// The connected leader that a replica without a vote has stopped hearing.
@@ -302,7 +307,7 @@ package struct ClusterView: Sendable {
 
     /// The groups that a server has said it leads, ascending.
     package func groups(ledBy server: UInt32) -> [GroupID] {
-        leaders.compactMap { $0.value.server == server ? $0.key : nil }.sorted()
+        leaders.keys.filter { directLeader(of: $0)?.server == server }.sorted()
     }
 
     /// The note that tells of a group's latest leader.
@@ -317,7 +322,7 @@ package struct ClusterView: Sendable {
                 ? placements[number].wanted.voters : controllers
         }
         return LeaderNote(
-            group: group, term: leaders[group]?.term ?? .zero,
+            group: group, term: directLeader(of: group)?.term ?? .zero,
             inSync: inSync[group] ?? voters ?? wanted())
     }
 
