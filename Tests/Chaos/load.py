@@ -208,6 +208,7 @@ class Member(Client):
 
     def commit(self, client, positions):
         self.offsets.begin(positions)
+        start = time.monotonic()
         try:
             answered = client.commit(asynchronous=False, offsets=[
                 TopicPartition(self.topic, partition, offset)
@@ -216,4 +217,7 @@ class Member(Client):
             self.errors.append(error)
             return
         self.errors += [place.error for place in answered if place.error]
-        self.offsets.end({place.partition: place.offset for place in answered if place.error is None})
+        # librdkafka retries a request that has timed out, and does not say so.
+        self.offsets.end(
+            {place.partition: place.offset for place in answered if place.error is None},
+            was_retried=1_000 * (time.monotonic() - start) >= CONNECTION["socket.timeout.ms"])

@@ -25,10 +25,12 @@ class Offsets:
             for partition, offset in positions.items():
                 self.open.setdefault(partition, set()).add(offset)
 
-    def end(self, positions):
+    def end(self, positions, was_retried=False):
+        """Notes an acknowledged commit. If the client has retried it, the first request stays open."""
         with self.lock:
             for partition, offset in positions.items():
-                self.open[partition].discard(offset)
+                if not was_retried:
+                    self.open[partition].discard(offset)
                 self.committed[partition] = max(offset, self.committed.get(partition, 0))
 
     def expected(self):

@@ -99,6 +99,17 @@ def test_committed_offsets_that_go_back():
     assert len(offsets.violations) == 2
 
 
+def test_only_the_offset_of_a_retried_commit_may_come_back():
+    offsets = Offsets("g")
+    for offset, was_retried in ((3, False), (5, True), (7, False)):
+        offsets.begin({0: offset})
+        offsets.end({0: offset}, was_retried)
+    offsets.compare(offsets.expected(), {0: 5})
+    assert not offsets.violations
+    offsets.compare(offsets.expected(), {0: 3})
+    assert len(offsets.violations) == 1
+
+
 def test_equal_seeds_give_equal_faults_of_every_kind():
     planned = faults.plan(7, 5, faults.KINDS)
     assert planned == faults.plan(7, 5, reversed(faults.KINDS))
