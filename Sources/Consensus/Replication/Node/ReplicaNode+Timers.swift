@@ -43,6 +43,7 @@ extension ReplicaNode {
     /// Advances the clocks of all replicas that are not quiet by one tick.
     private func tick() {
         journalIsFull = false
+        while let replica = stalled.popLast() { schedule(replica) }
         watchPeers()
         introducePeers()
         tellLosses()

@@ -135,7 +135,7 @@ public final class ReplicaNode {
     var scheduler = SyncScheduler()
     /// Replicas whose next sync waits for its interval.
     var timed: [Replica] = []
-    /// Replicas whose sync could not begin, because the disk was full.
+    /// Replicas whose sync could not begin, because the disk was full; the next tick retries.
     var stalled: [Replica] = []
     /// Records to write to the journal at the end of this turn.
     var asked: [(record: HardStateRecord, replica: Replica?, version: UInt64)] = []
