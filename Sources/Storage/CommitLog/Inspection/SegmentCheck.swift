@@ -12,6 +12,8 @@ package struct SegmentCheck: Sendable {
         let check: SegmentCheck
         var regions: [DamagedRegion] = []
         var isHeaderDamaged = false
+        /// The first entry that the segment lacks, if it ends early with a sound frame.
+        var firstMissing: LogIndex?
         /// The error for damage that copies of entries cannot repair, or of a read.
         var failure: FileError?
     }
@@ -29,7 +31,7 @@ package struct SegmentCheck: Sendable {
         do throws(FileError) {
             guard segment.store.isInPlace else { throw error(.replaced) }
             result.isHeaderDamaged = try segment.isHeaderDamaged
-            result.regions = try regions()
+            (result.regions, result.firstMissing) = try scan()
         } catch {
             result.failure = error
         }
@@ -40,7 +42,7 @@ package struct SegmentCheck: Sendable {
         FileError(.read, segment.store.path, code: 0, reason: reason)
     }
 
-    private func regions() throws(FileError) -> [DamagedRegion] {
+    private func scan() throws(FileError) -> ([DamagedRegion], firstMissing: LogIndex?) {
         let header = segment.header
         let scanner = StoreScanner(
             segment.store, group: header.group, salt: header.salt, from: UInt64(StoreHeader.size),
@@ -51,7 +53,7 @@ package struct SegmentCheck: Sendable {
             let start = scanner.position
             if case .frame(let frame) = try scanner.next() {
                 // Only a repair by hand writes gaps, into a log that no replica can copy.
-                guard frame.kind != .gap else { return [] }
+                guard frame.kind != .gap else { return ([], nil) }
                 guard frame.firstIndex == index else { throw error(.inputOutput) }
                 (index, offset) = (frame.index.next, frame.endOffset)
                 continue
@@ -71,10 +73,10 @@ package struct SegmentCheck: Sendable {
                     end: next == nil ? segment.size : scanner.position, first: index,
                     last: nextIndex.previous, offset: offset, endOffset: nextOffset,
                     termsAreKnown: true, isLate: true))
-            guard next != nil else { break }
+            guard next != nil else { return (regions, nil) }
             (index, offset) = (nextIndex, nextOffset)
         }
-        return regions
+        return (regions, index < endIndex ? index : nil)
     }
 }
 

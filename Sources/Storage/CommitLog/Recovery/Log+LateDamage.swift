@@ -67,8 +67,11 @@ extension Log {
                 $0.segment == new.segment && $0.start < new.end && new.start < $0.end
             }
         }
-        guard found.allSatisfy({ $0.last <= commitIndex }) else {
-            // No other replica need have an uncommitted entry.
+        let isCut = result.firstMissing.map { index in
+            !regions.contains { $0.first <= index && index <= $0.last }
+        }
+        // A cut leaves no room for the entries, and no other replica need have an uncommitted one.
+        guard isCut != true, found.allSatisfy({ $0.last <= commitIndex }) else {
             return .beyondRepair(
                 FileError(.read, check.segment.store.path, code: 0, reason: .inputOutput))
         }

@@ -152,6 +152,23 @@ struct RepairTests {
         #expect(harness.replica(first)?.raft.survivor.votes == false)
     }
 
+    @Test("a closed segment that has lost only entries without records is not sound")
+    func cutClosedSegment() throws {
+        let (harness, first) = try makeGroup()
+        let size = try #require(harness.replica(first)?.log.size)
+        harness.perform(.transfer(to: harness.ids[(first + 1) % 3]), at: first)
+        harness.run(ticks: 5)
+        try harness.replica(first)?.log.rollIfOld(now: Timestamp(rawValue: 1 << 50))
+        harness.append("echo", at: try #require(harness.leader))
+        harness.run(ticks: 30)
+        #expect(try check(first, of: harness) == .sound)
+        harness.crash(first)
+        harness.disks[first].truncate(Self.store, to: Int(size))
+        try harness.start(first)
+        let cut = FileError(.read, Self.store, code: 0, reason: .inputOutput)
+        #expect(try check(first, of: harness) == .beyondRepair(cut))
+    }
+
     @Test("a contradiction stops the replica, not the process", arguments: [true, false])
     func contradiction(atLeader: Bool) throws {
         let (harness, leader) = try makeGroup()
