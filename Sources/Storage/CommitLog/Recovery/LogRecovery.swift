@@ -96,7 +96,8 @@ struct LogRecovery {
             return try makeNew()
         }
         report.checkpointWasLost = checkpoint == nil
-        chooseStart()
+        if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
+        try chooseStart()
         try checkChain()
         try onDiskScan()
         let verdict = RecoveryVerdict(
@@ -184,13 +185,42 @@ struct LogRecovery {
         }
     }
 
+    /// Whether the checkpoint's position is one in a lost store, whose replacement has the same name.
+    private func checkpointPredatesStore() throws(LogError) -> Bool {
+        guard let checkpoint,
+            let store = survey.stores.first(where: { $0.header.baseOffset == checkpoint.segment }),
+            store.header.baseIndex >= checkpoint.nextIndex
+        else { return false }
+        let scanner = StoreScanner(
+            store.file, group: survey.group, salt: store.header.salt,
+            from: UInt64(StoreHeader.size), end: store.fileSize)
+        // The checkpoint covers no entry of this store, so none can lie before its position.
+        return try onDisk { () throws(FileError) in
+            while scanner.position < checkpoint.position,
+                case .frame(let frame) = try scanner.next(checkingPayloads: false)
+            {
+                if frame.kind.isEntry { return true }
+            }
+            return false
+        }
+    }
+
+    /// Whether the term history has to be derived from frames that the checkpoint covers.
+    ///
+    /// They are scanned then, since a damaged one may be the first of its term.
+    private func termHistoryIsLost() throws(LogError) -> Bool {
+        guard let checksum = checkpoint?.termHistoryChecksum else { return false }
+        return try TermHistoryRecovery(directory: directory, fileSystem: fileSystem, segments: [])
+            .readFile(checksum) == nil
+    }
+
     /// Chooses the position where the scan begins.
-    private mutating func chooseStart() {
+    private mutating func chooseStart() throws(LogError) {
         let stores = survey.stores
         if let checkpoint {
             if let number = stores.firstIndex(where: { $0.header.baseOffset == checkpoint.segment }
             ),
-                stores[number].fileSize >= checkpoint.position
+                stores[number].fileSize >= checkpoint.position, try !termHistoryIsLost()
             {
                 startSegment = number
                 startPosition = checkpoint.position
@@ -198,7 +228,7 @@ struct LogRecovery {
                 expectedOffset = checkpoint.nextOffset
                 return
             }
-            // The checkpoint's position does not exist: scan from the last segment that does.
+            // The checkpoint's position is of no use: scan from the last segment that begins before it.
             startSegment =
                 stores.lastIndex(where: { $0.header.baseOffset <= checkpoint.segment }) ?? 0
             if startSegment == 0, let first = stores.first?.header.baseOffset,

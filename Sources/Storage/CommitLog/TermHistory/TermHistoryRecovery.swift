@@ -58,7 +58,7 @@ struct TermHistoryRecovery {
     }
 
     /// The content of the file, if it has the checksum from the checkpoint.
-    private func readFile(_ checksum: UInt32) throws(LogError) -> TermHistory? {
+    func readFile(_ checksum: UInt32) throws(LogError) -> TermHistory? {
         try onDisk { () throws(FileError) -> TermHistory? in
             let path = directory + "/" + Self.name
             guard let status = try fileSystem.status(of: path), status.kind == .file,
