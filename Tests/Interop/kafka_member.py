@@ -117,7 +117,10 @@ def run_kafka_python(options):
     consumer.subscribe([options.topic], listener=Listener())
     while not stopping:
         try:
-            polled = consumer.poll(timeout_ms=100)
+            # The client joins again if a poll times out during its join, which a static member that
+            # returns as the leader turns into a rebalance.
+            is_returning = options.instance and not consumer.assignment()
+            polled = consumer.poll(timeout_ms=10_000 if is_returning else 100)
             for messages in polled.values():
                 for message in messages:
                     say_record(message.partition, message.offset, message.value)
