@@ -189,7 +189,9 @@ def test_a_server_that_the_others_cannot_reach_is_not_ready(three):
 
 def test_a_server_catches_up_with_a_controller_that_it_does_not_know(three, others):
     away = three.servers[3]
-    succeed(away, "cluster", "maintenance", "3", "on")
+    # The controller records the end of a move a moment after the last replica is in sync.
+    eventually(lambda: run(away, "cluster", "maintenance", "3", "on").returncode == 0, SECONDS,
+               "maintenance")
     assert away.stop() == 0
     for number in (4, 5, 6):
         others.append(Server(away.binary, away.directory.parent / f"server-{number}", {
