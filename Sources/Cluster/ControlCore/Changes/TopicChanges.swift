@@ -3,6 +3,7 @@
 package import ClusterCore
 package import Faults
 internal import HostCore
+internal import RaftCore
 internal import Records
 internal import Replication
 
@@ -11,6 +12,9 @@ internal import Replication
 /// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
 /// the other servers.
 package final class TopicChanges {
+    /// Milliseconds for which a deletion waits for the terms of replicas.
+    private static let termPatience: Int64 = 1000
+
     private let context: ControlContext
     private let proposals: Proposals
     private let gate: FeatureGate
@@ -137,6 +141,34 @@ package final class TopicChanges {
     package func delete(
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
+        findStoredTerm(of: name) { [self] in delete(name, id: id, storedTerm: $0, then: completion)
+        }
+    }
+
+    /// Asks the replicas of a topic's partitions without a known leader for their highest term.
+    ///
+    /// A server that has restarted since their last election has heard of no term at all.
+    private func findStoredTerm(of name: String, then resume: @escaping (Term) -> Void) {
+        let view = context.view
+        guard view.state.featureLevel >= ClusterState.epochLevel, let topic = view.state.topic(name)
+        else { return resume(.zero) }
+        let servers = topic.placements.enumerated()
+            .filter { view.leader(of: GroupID(topic: topic.id, partition: $0.0))?.server == nil }
+            .flatMap { $0.1.replicas.map(\.server) }
+        context.gather(
+            RemainsCall(lost: [], isFinal: false),
+            from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.termPatience
+        ) { responses in
+            let replicas = responses.values.flatMap(\.replicas).filter {
+                $0.group.topic == topic.id
+            }
+            resume(replicas.map(\.survivor.term).max() ?? .zero)
+        }
+    }
+
+    private func delete(
+        _ name: String, id: TopicID?, storedTerm: Term, then completion: @escaping Completion<Void>
+    ) {
         let decide: Proposals.Decision = { [self] state throws(Fault) in
             let topic = try changeable(name)
             if let id, topic.id != id {
@@ -147,11 +179,10 @@ package final class TopicChanges {
             }
             try gate.mark(ClusterState.epochLevel)
             let terms = topic.placements.indices.compactMap { number in
-                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term.rawValue
+                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
             }
-            return [
-                .topic(.delete(id: topic.id, lastTerm: max(topic.initialTerm, terms.max() ?? 0)))
-            ]
+            let lastTerm = max(topic.initialTerm, terms.reduce(storedTerm, max).rawValue)
+            return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
         }
         proposals.submit(decide, then: finishing(completion))
     }
