@@ -18,6 +18,8 @@ final class GroupSteward {
         var syncingAlone: SyncPolicy
         /// Whether that policy applies with other replicas too.
         var isRelaxed = false
+        /// Whether the replica waits to be rebuilt, so that another one should lead.
+        var isUnsound = false
         var attention = Attention()
         /// The voters in sync that were reported last.
         var inSync: (term: Term, servers: [UInt32])?
@@ -81,6 +83,15 @@ final class GroupSteward {
     }
 
     func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
+
+    /// Has a replica that waits to be rebuilt hand its group over.
+    ///
+    /// The rebuild needs a majority without it, and a follower may be waiting for entries that it cannot
+    /// read.
+    func noteUnsound(_ group: GroupID) {
+        charges[group]?.isUnsound = true
+        charges[group]?.attention.renew()
+    }
 
     /// Looks at the replicas for which something may have changed, and returns them.
     func tend(into reports: inout [ReplicaReport]) -> [Replica] {
@@ -185,16 +196,17 @@ final class GroupSteward {
     /// Gives groups to the servers that should lead them, once nothing else moves.
     ///
     /// A server on which an operator works gives all away, and so does one whose disk is full, since
-    /// the other replicas can take records.
+    /// the other replicas can take records. An unsound replica gives its own group away.
     private func moveLeaders(of replicas: [Replica]) {
-        let isLeaving = isLeaving
-        guard let policy, isLeaving || !policy.isMoving else { return }
+        guard let policy else { return }
         let now = node.now.milliseconds
-        let pause = isLeaving ? min(Self.departurePause, leaderPause) : leaderPause
         var room = isLeaving ? Self.departuresMax : Self.transfersMax
         for replica in replicas where room > 0 && replica.isReady {
+            guard let charge = charges[replica.group] else { continue }
+            let departs = isLeaving || charge.isUnsound
+            let pause = departs ? min(Self.departurePause, leaderPause) : leaderPause
             let preferred = goals[replica.group]?.leader
-            guard let charge = charges[replica.group], isLeaving || preferred != own,
+            guard departs || (!policy.isMoving && preferred != own),
                 charge.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
             let raft = replica.raft
@@ -203,7 +215,7 @@ final class GroupSteward {
                     && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
-                    && (isLeaving || follower.id.server == preferred)
+                    && (departs || follower.id.server == preferred)
             }
             guard let heir = heirs.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
                 continue

@@ -168,6 +168,7 @@ package final class ReplicaHost {
     /// - Returns: The replicas to which something has happened lately.
     package func tend() -> [Replica] {
         repairs.tend()
+        for group in repairs.condemned { steward.noteUnsound(group) }
         return steward.tend(into: &reports)
     }
 

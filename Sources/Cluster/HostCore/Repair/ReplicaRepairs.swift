@@ -261,6 +261,9 @@ package final class ReplicaRepairs {
         if found.damagedSince == nil, found.suspects.isEmpty { cases[group] = nil }
     }
 
+    /// The replicas that have to be copied anew.
+    var condemned: [GroupID] { cases.filter { $0.value.flaw != nil }.keys.sorted() }
+
     /// The replicas to report to the control plane, if that is due.
     func takeUnsound() -> [UnsoundReplica] {
         guard hasNews else { return [] }
@@ -288,9 +291,4 @@ package final class ReplicaRepairs {
                 topic: group.topic, partition: group.partition, reason: reason)
         }
     }
-}
-
-extension Replica {
-    /// Whether other servers have replicas of the log, as far as it knows.
-    package var hasCopies: Bool { raft.configuration.members != [id] || raft.isRebuilding }
 }

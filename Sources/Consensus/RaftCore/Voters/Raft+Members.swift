@@ -67,9 +67,8 @@ extension Raft {
     ///
     /// Until a change is complete, the new voters cannot stand in for the old ones.
     package func hasSettledVote(_ member: ReplicaID) -> Bool {
-        guard configuration.isVoter(member), !membersAreSettled else {
-            return configuration.isVoter(member)
-        }
+        guard configuration.isVoter(member) else { return false }
+        guard !membersAreSettled else { return true }
         let joint = configuration.isJoint ? configuration : members.previous
         return joint?.outgoing.contains(member) ?? true
     }

@@ -17,10 +17,10 @@ extension Replica {
         case log(LogError)
     }
 
-    /// Whether other replicas have to learn the log start.
+    /// Whether other servers have replicas of the log, which have to learn its start.
     ///
     /// True also for a replica that joins a group and does not know its members yet.
-    private var sharesStart: Bool { raft.configuration.members != [id] || raft.isRebuilding }
+    package var hasCopies: Bool { raft.configuration.members != [id] || raft.isRebuilding }
 
     /// Deletes the records before an offset.
     ///
@@ -31,7 +31,7 @@ extension Replica {
         before offset: Offset?, into outputs: inout [ReplicaOutput]
     ) throws(DeletionRefusal) -> Offset {
         let offset = offset ?? log.highWatermark
-        guard sharesStart else {
+        guard hasCopies else {
             do throws(LogError) {
                 try log.deleteRecords(before: offset)
             } catch { throw .log(error) }
@@ -59,7 +59,7 @@ extension Replica {
     /// A leader may have deleted them while it was its group's only member. The others then have to
     /// learn it first.
     public func hasDeleted(before offset: Offset) -> Bool {
-        log.logStartOffset >= offset && (!sharesStart || log.agreedStart >= offset)
+        log.logStartOffset >= offset && (!hasCopies || log.agreedStart >= offset)
     }
 
     /// The offset up to which the retention settings delete records; `nil` if they delete none, or if
@@ -70,9 +70,9 @@ extension Replica {
     ///
     /// - Parameter countsAge: Whether segments are removed for their age.
     func expiredEnd(countsAge: Bool) -> Offset? {
-        guard !sharesStart || raft.isReady else { return nil }
+        guard !hasCopies || raft.isReady else { return nil }
         let end = log.expiredEnd(
-            now: now, keepingFrom: sharesStart ? firstNeeded : nil, countsAge: countsAge)
+            now: now, keepingFrom: hasCopies ? firstNeeded : nil, countsAge: countsAge)
         return end > log.logStartOffset ? end : nil
     }
 
@@ -83,13 +83,13 @@ extension Replica {
     ///   - countsAge: Whether segments are removed for their age.
     func applyRetention(upTo limit: Offset, countsAge: Bool, into outputs: inout [ReplicaOutput]) {
         if let end = expiredEnd(countsAge: countsAge).map({ min($0, limit) }) {
-            if sharesStart {
+            if hasCopies {
                 wantedStart = max(wantedStart, end)
             } else {
                 log.moveLogStart(to: end)
             }
         }
-        if sharesStart { stateStart(into: &outputs) }
+        if hasCopies { stateStart(into: &outputs) }
         noteLogStart(into: &outputs)
     }
 
