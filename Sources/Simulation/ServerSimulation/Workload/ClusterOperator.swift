@@ -147,8 +147,26 @@ final class ClusterOperator {
         guard isWhole else { return }
         let order = world.running.shuffled(using: &random)
         let count = random.pick(1...(order.count - 1))
-        let (victims, survivors) = (order.prefix(count), Array(order.dropFirst(count)))
-        lost = Set(victims.map(\.number))
+        let victims = order.prefix(count)
+        lose(
+            Set(victims.map(\.number)), on: victims.map(\.machine),
+            survivors: Array(order.dropFirst(count)))
+    }
+
+    /// Gives up a damaged server that may not rejoin, as the guide says.
+    ///
+    /// A topic that was being created during the damage may have put an only replica on it.
+    private func giveUpIrreplaceable() {
+        guard world.isCalm, isIdle,
+            let machine = world.machines.first(where: { $0.isDamaged && $0.isRefused }),
+            let number = state.servers.first(where: { $0.store == machine.store })?.number,
+            (try? state.checkReplaceable(number, without: [number])) == nil
+        else { return }
+        lose([number], on: [machine], survivors: world.running)
+    }
+
+    private func lose(_ servers: Set<UInt32>, on machines: [Machine], survivors: [ServerProcess]) {
+        lost = servers
         timeline.trace("servers \(lost.sorted()) are lost")
         for group in groups where needs(lost, group) {
             guard let placement = state.placement(of: group) else {
@@ -165,10 +183,10 @@ final class ClusterOperator {
         where replica.group != .metadata && state.placement(of: replica.group) == nil {
             world.records.noteLoss(of: replica.group, from: replica.log.highWatermark)
         }
-        for victim in victims {
-            victim.machine.isLost = true
-            victim.machine.isWanted = false
-            world.crash(victim.machine, .powerCut, downFor: 0)
+        for machine in machines {
+            machine.isLost = true
+            machine.isWanted = false
+            world.crash(machine, .powerCut, downFor: 0)
         }
     }
 
@@ -177,6 +195,7 @@ final class ClusterOperator {
     /// Carries drains and recoveries through, twice a second.
     func keepUp() {
         timeline.after(500) { [self] in keepUp() }
+        giveUpIrreplaceable()
         // A damaged store comes back as its successor, without an operator.
         let dead = world.plan.repairs.damagesFiles ? [] : world.deadServers
         if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {

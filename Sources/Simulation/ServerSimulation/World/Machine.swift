@@ -35,6 +35,8 @@ final class Machine {
     var isDiskFailing = false
     /// Whether files were damaged, and have not been seen healed since.
     var isDamaged = false
+    /// Whether the cluster has refused its latest request for admission for good.
+    var isRefused = false
     /// The crash that follows when the disk stops.
     var plannedCrash: Crash?
     var losesPowerAfterRemoval = false
@@ -58,6 +60,6 @@ final class Machine {
     func replaceDisk(seed: UInt64) {
         disk = SimulatedFileSystem(seed: seed)
         (store, plannedCrash) = (nil, nil)
-        (founds, isLost, isDiskFull) = (false, false, false)
+        (founds, isLost, isDiskFull, isRefused) = (false, false, false, false)
     }
 }

@@ -173,6 +173,11 @@ final class World {
                 return
             }
             isOver = true
+            if case .failure(let fault) = result {
+                machine.isRefused = !fault.code.isRetryable
+            } else {
+                machine.isRefused = false
+            }
             guard case .success(let bytes) = result,
                 let state = AdmitCall.Response(decoding: bytes)?.state,
                 let cluster = state.clusterID,
