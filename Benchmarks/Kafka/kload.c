@@ -8,6 +8,10 @@
 // of this process, latencies where they mean something. What is measured begins when the
 // connection stands and the topic's leader is known. Each record begins with its number, eight
 // bytes little-endian, so that a reader can tell whether one is missing or in the wrong place.
+//
+// The modes for many partitions are in keyed/: create and offsets in topic.c, keyed in load.c.
+
+#include "kload.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -25,34 +29,33 @@
 #include <time.h>
 
 // A batch is taken as it is after so many milliseconds, full or not: the last one is not full.
-enum { CONFIG_MAX = 64, SIZE_MIN = 8, POLL_BATCH = 4096, POLL_WAIT = 10 };
+enum { SIZE_MIN = 8, POLL_BATCH = 4096, POLL_WAIT = 10 };
 
-static struct {
-    const char *mode, *brokers, *topic, *codec, *acks, *linger;
-    const char *config[CONFIG_MAX];
-    int config_count;
-    int64_t records;
-    size_t size;
-    double rate;
-    int timeout;
-    bool idempotent, check;
-} options = {.topic = "kload", .codec = "none", .acks = "all", .records = 1000000, .size = 100,
-             .rate = 1000, .timeout = 120};
+struct options options = {.topic = "kload", .codec = "none", .acks = "all", .records = 1000000,
+                          .size = 100, .rate = 1000, .timeout = 120, .partitions = 1,
+                          .replicas = 1, .producers = 1, .seconds = 10};
 
 // Written by whichever thread serves delivery reports, read by the one that produces.
 static _Atomic int64_t acknowledged, failed;
 static double *latencies;  // Of each record by its number, in seconds; NULL where not asked for.
 static double *scheduled;  // When each record was due.
 
-static void die(const char *what, const char *why) {
+_Noreturn void die(const char *what, const char *why) {
     fprintf(stderr, "kload: %s: %s\n", what, why);
     exit(1);
 }
 
-static double now(void) {
+double now(void) {
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     return (double)time.tv_sec + (double)time.tv_nsec * 1e-9;
+}
+
+void sleep_until(double moment) {
+    struct timespec time = {.tv_sec = (time_t)moment,
+                            .tv_nsec = (long)((moment - floor(moment)) * 1e9)};
+    while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL) == EINTR) {
+    }
 }
 
 static double cpu_seconds(void) {
@@ -62,7 +65,7 @@ static double cpu_seconds(void) {
            (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) * 1e-6;
 }
 
-static void set(rd_kafka_conf_t *config, const char *name, const char *value) {
+void set(rd_kafka_conf_t *config, const char *name, const char *value) {
     char why[256];
     if (rd_kafka_conf_set(config, name, value, why, sizeof why) != RD_KAFKA_CONF_OK)
         die(name, why);
@@ -80,7 +83,17 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
     atomic_fetch_add(&acknowledged, 1);
 }
 
-static rd_kafka_t *connect_as(rd_kafka_type_t type) {
+char *split_setting(const char *setting, char **value) {
+    char *name = strdup(setting);
+    char *equals = name ? strchr(name, '=') : NULL;
+    if (!equals)
+        die("a setting needs NAME=VALUE", setting);
+    *equals = 0;
+    *value = equals + 1;
+    return name;
+}
+
+rd_kafka_conf_t *configure(rd_kafka_type_t type) {
     rd_kafka_conf_t *config = rd_kafka_conf_new();
     if (options.brokers)
         set(config, "bootstrap.servers", options.brokers);
@@ -106,20 +119,31 @@ static rd_kafka_t *connect_as(rd_kafka_type_t type) {
         // 100,000 records wait to be taken.
         set(config, "queued.min.messages", "1000000");
     }
+    return config;
+}
+
+rd_kafka_t *open_client(rd_kafka_type_t type, rd_kafka_conf_t *config) {
     for (int index = 0; index < options.config_count; index++) {
-        char *pair = strdup(options.config[index]);
-        char *equals = pair ? strchr(pair, '=') : NULL;
-        if (!equals)
-            die("-X needs NAME=VALUE", options.config[index]);
-        *equals = 0;
-        set(config, pair, equals + 1);
-        free(pair);
+        char *value, *name = split_setting(options.config[index], &value);
+        set(config, name, value);
+        free(name);
     }
     char why[256];
     rd_kafka_t *client = rd_kafka_new(type, config, why, sizeof why);
     if (!client)
         die("no client", why);
     return client;
+}
+
+static rd_kafka_t *connect_as(rd_kafka_type_t type) {
+    return open_client(type, configure(type));
+}
+
+rd_kafka_topic_partition_list_t *all_partitions(int64_t offset) {
+    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(options.partitions);
+    for (int partition = 0; partition < options.partitions; partition++)
+        rd_kafka_topic_partition_list_add(list, options.topic, partition)->offset = offset;
+    return list;
 }
 
 // Waits for the topic's leader, so that looking for it is no part of what is measured.
@@ -143,7 +167,7 @@ static void find_leader(rd_kafka_t *client, rd_kafka_topic_t *topic) {
 }
 
 // A payload that compresses about as well as text does: random letters of a small alphabet.
-static char *make_payload(void) {
+char *make_payload(void) {
     char *payload = malloc(options.size);
     if (!payload)
         die("no memory", strerror(errno));
@@ -262,10 +286,7 @@ static void run_rate(rd_kafka_t *client, rd_kafka_topic_t *topic) {
     for (int64_t number = 0; number < options.records; number++) {
         double due = start + (double)number / options.rate;
         scheduled[number] = due;
-        struct timespec time = {.tv_sec = (time_t)due,
-                                .tv_nsec = (long)((due - floor(due)) * 1e9)};
-        while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL) == EINTR) {
-        }
+        sleep_until(due);
         send_record(client, topic, payload, number);
     }
     wait_for_all(client, options.records, false);
@@ -346,12 +367,12 @@ static void run_consume(rd_kafka_t *client) {
 
 static _Noreturn void usage(int status) {
     fprintf(status ? stderr : stdout,
-            "usage: kload produce|consume|sync|rate [options]\n"
+            "usage: kload produce|consume|sync|rate|create|offsets|keyed [options]\n"
             "  --brokers HOST:PORT   where to connect\n"
             "  --topic NAME          partition 0 of it (default: kload)\n"
             "  --records N           how many, or at most how many (default: 1000000)\n"
             "  --size BYTES          of a record's value, 8 or more (default: 100)\n"
-            "  --rate N              records a second of `rate` (default: 1000)\n"
+            "  --rate N              records a second of `rate` and `keyed` (default: 1000)\n"
             "  --codec NAME          none, gzip, snappy, lz4, zstd (default: none)\n"
             "  --acks all|1|0        (default: all)\n"
             "  --linger MS           (default: 5 to produce, 0 for sync and rate)\n"
@@ -359,7 +380,16 @@ static _Noreturn void usage(int status) {
             "  --check               consume: say whether records are in their places\n"
             "  --timeout SECONDS     (default: 120)\n"
             "  -X NAME=VALUE         any setting of librdkafka; test.mock.num.brokers=1 needs no\n"
-            "                        server and shows what the client itself can do\n");
+            "                        server and shows what the client itself can do\n"
+            "for create, offsets and keyed:\n"
+            "  --partitions N        of the topic (default: 1)\n"
+            "  --replicas N          create: of each partition (default: 1)\n"
+            "  --set NAME=VALUE      create: a setting of the topic\n"
+            "  --producers N         keyed: clients that share the records (default: 1)\n"
+            "  --warm-up SECONDS     keyed: load before the measured time (default: 0)\n"
+            "  --seconds SECONDS     keyed: the measured time (default: 10)\n"
+            "  --full-speed          keyed: ignore --rate, and consume only afterwards\n"
+            "  --samples FILE        keyed: where to write the times of each record\n");
     exit(status);
 }
 
@@ -372,14 +402,32 @@ static int64_t whole(const char *text, int64_t least) {
     return value;
 }
 
+static double duration(const char *text) {
+    char *end;
+    double value = strtod(text, &end);
+    if (*end || end == text || !isfinite(value) || value < 0)
+        die("not a number of seconds", text);
+    return value;
+}
+
+static void add_setting(const char **settings, int *count, const char *setting) {
+    if (*count == CONFIG_MAX)
+        die("too many settings", setting);
+    settings[(*count)++] = setting;
+}
+
 static void read_options(int count, char **arguments) {
     enum { BROKERS = 256, TOPIC, RECORDS, SIZE, RATE, CODEC, ACKS, LINGER, IDEMPOTENT, CHECK,
-           TIMEOUT, HELP };
+           TIMEOUT, HELP, PARTITIONS, REPLICAS, SET, PRODUCERS, WARM_UP, SECONDS, FULL_SPEED,
+           SAMPLES };
     static const struct option names[] = {
         {"brokers", 1, 0, BROKERS}, {"topic", 1, 0, TOPIC},   {"records", 1, 0, RECORDS},
         {"size", 1, 0, SIZE},       {"rate", 1, 0, RATE},     {"codec", 1, 0, CODEC},
         {"acks", 1, 0, ACKS},       {"linger", 1, 0, LINGER}, {"idempotent", 0, 0, IDEMPOTENT},
-        {"check", 0, 0, CHECK},     {"timeout", 1, 0, TIMEOUT}, {"help", 0, 0, HELP}, {0}};
+        {"check", 0, 0, CHECK},     {"timeout", 1, 0, TIMEOUT}, {"help", 0, 0, HELP},
+        {"partitions", 1, 0, PARTITIONS}, {"replicas", 1, 0, REPLICAS}, {"set", 1, 0, SET},
+        {"producers", 1, 0, PRODUCERS},   {"warm-up", 1, 0, WARM_UP},   {"seconds", 1, 0, SECONDS},
+        {"full-speed", 0, 0, FULL_SPEED}, {"samples", 1, 0, SAMPLES},   {0}};
     int option;
     while ((option = getopt_long(count, arguments, "X:", names, NULL)) != -1) {
         switch (option) {
@@ -394,11 +442,15 @@ static void read_options(int count, char **arguments) {
         case IDEMPOTENT: options.idempotent = true; break;
         case CHECK: options.check = true; break;
         case TIMEOUT: options.timeout = (int)whole(optarg, 1); break;
-        case 'X':
-            if (options.config_count == CONFIG_MAX)
-                die("too many settings", optarg);
-            options.config[options.config_count++] = optarg;
-            break;
+        case PARTITIONS: options.partitions = (int)whole(optarg, 1); break;
+        case REPLICAS: options.replicas = (int)whole(optarg, 1); break;
+        case PRODUCERS: options.producers = (int)whole(optarg, 1); break;
+        case WARM_UP: options.warm_up = duration(optarg); break;
+        case SECONDS: options.seconds = duration(optarg); break;
+        case FULL_SPEED: options.full_speed = true; break;
+        case SAMPLES: options.samples = optarg; break;
+        case SET: add_setting(options.topic_config, &options.topic_config_count, optarg); break;
+        case 'X': add_setting(options.config, &options.config_count, optarg); break;
         case HELP: usage(0);
         default: usage(2);
         }
@@ -410,6 +462,14 @@ static void read_options(int count, char **arguments) {
 
 int main(int count, char **arguments) {
     read_options(count, arguments);
+    void (*run_alone)(void) = strcmp(options.mode, "create") == 0    ? run_create
+                              : strcmp(options.mode, "offsets") == 0 ? run_offsets
+                              : strcmp(options.mode, "keyed") == 0   ? run_keyed
+                                                                     : NULL;
+    if (run_alone) {
+        run_alone();
+        return 0;
+    }
     if (strcmp(options.mode, "consume") == 0) {
         rd_kafka_t *client = connect_as(RD_KAFKA_CONSUMER);
         run_consume(client);

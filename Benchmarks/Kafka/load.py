@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The loads: kload, built when it is missing or older than its source; the disk; idle clients."""
+"""The loads: kload, built when it is missing or older than its sources; the disk; idle clients."""
 
 import json
 import os
@@ -16,12 +16,13 @@ PROGRAM = HERE.parents[1] / ".build" / "kload"
 
 
 def build():
-    source = HERE / "kload.c"
-    if PROGRAM.exists() and PROGRAM.stat().st_mtime >= source.stat().st_mtime:
+    sources = [HERE / "kload.c", *sorted(HERE.glob("keyed/*.c"))]
+    changed = max(path.stat().st_mtime for path in [*sources, HERE / "kload.h"])
+    if PROGRAM.exists() and PROGRAM.stat().st_mtime >= changed:
         return
     PROGRAM.parent.mkdir(exist_ok=True)
     subprocess.run(
-        ["cc", "-O2", "-Wall", "-Wextra", "-o", str(PROGRAM), str(source), "-lrdkafka", "-lm"],
+        ["cc", "-O2", "-Wall", "-Wextra", "-pthread", "-o", PROGRAM, *sources, "-lrdkafka", "-lm"],
         check=True)
 
 
@@ -51,6 +52,33 @@ def sync_microseconds(parent, count=300):
             os.fdatasync(file.fileno())
             times.append(time.perf_counter() - began)
     return statistics.median(times) * 1e6
+
+
+def rewrite_microseconds(parent, count=500):
+    """The median of rewriting 4 KiB of a file and syncing it."""
+    times, block = [], os.urandom(4096)
+    with tempfile.TemporaryFile(dir=parent, buffering=0) as file:
+        file.write(block * 256)
+        os.fsync(file.fileno())
+        for number in range(count):
+            began = time.perf_counter()
+            os.pwrite(file.fileno(), block, number % 256 * 4096)
+            os.fdatasync(file.fileno())
+            times.append(time.perf_counter() - began)
+    return statistics.median(times) * 1e6
+
+
+def synced_bytes_per_second(parent, seconds):
+    """The rate of appending blocks of 1 MiB to a file and syncing each."""
+    block = os.urandom(1 << 20)
+    with tempfile.TemporaryFile(dir=parent, buffering=0) as file:
+        began = time.perf_counter()
+        while True:
+            file.write(block)
+            os.fdatasync(file.fileno())
+            elapsed = time.perf_counter() - began
+            if elapsed >= seconds:
+                return file.tell() / elapsed
 
 
 class IdleClients:
