@@ -2,11 +2,12 @@
 """The tests' servers and clusters, on temporary directories and with what benchmarks measure."""
 
 import pathlib
-import re
 import shutil
 import sys
 import tempfile
 from typing import Self
+
+import usage
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Tests" / "Interop"))
 
@@ -32,11 +33,13 @@ class MeasuredServer(Server):
     def delete(self, topic: str) -> None:
         self.command("topic", "delete", topic, "--yes")
 
+    def process_ids(self) -> list[int]:
+        assert self.process
+        return [self.process.pid]
+
     def resident_mib(self) -> float:
         """Memory that is resident and no mapped file."""
-        assert self.process
-        text = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return int(re.findall(r"RssAnon:\s+(\d+) kB", text)[0]) / 1024
+        return usage.resident_mib(self.process_ids())
 
 
 class Standalone(MeasuredServer):
@@ -92,6 +95,9 @@ class Cluster(ProcessCluster):
 
     def delete(self, topic: str) -> None:
         self.servers[1].delete(topic)
+
+    def process_ids(self) -> list[int]:
+        return [pid for server in self.servers.values() for pid in server.process_ids()]
 
     def cpu_seconds(self) -> float:
         """The time of all servers together."""
