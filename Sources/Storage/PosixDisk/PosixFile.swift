@@ -2,6 +2,7 @@
 
 internal import Disk
 internal import Glibc
+internal import Synchronization
 
 /// The state shared by all files of a file system.
 struct DescriptorOwner: Sendable {
@@ -70,6 +71,8 @@ struct DescriptorOwner: Sendable {
 final class PosixFile: File {
     private let descriptor: Descriptor
     private let owner: DescriptorOwner
+    /// Held during a sync: of two at once, the kernel reports a lost write to only one.
+    private let syncing = Mutex(())
 
     var path: String { descriptor.path }
 
@@ -130,6 +133,10 @@ final class PosixFile: File {
     }
 
     func sync() throws(FileError) {
+        try syncing.withLock { _ throws(FileError) in try syncAlone() }
+    }
+
+    private func syncAlone() throws(FileError) {
         let writes = try descriptor.beginSync()
         do {
             try owner.using(descriptor) { number throws(FileError) in
