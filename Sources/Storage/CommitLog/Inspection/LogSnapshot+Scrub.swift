@@ -84,6 +84,9 @@ extension LogSnapshot {
             }
         }
         var expected: Offset?
+        // The entry and the offset after the frames, unless a flaw or an earlier step hides them.
+        var end: (index: LogIndex, offset: Offset)? =
+            start == UInt64(StoreHeader.size) ? (segment.header.baseIndex, segment.baseOffset) : nil
         while scanner.position < segment.size, step.byteCount < bytesMax {
             let before = scanner.position
             switch try onDisk({ () throws(FileError) in try scanner.next() }) {
@@ -92,7 +95,9 @@ extension LogSnapshot {
                 return segment.size
             case .frame(let frame):
                 expected = frame.endOffset
+                end = frame.kind == .gap ? nil : (frame.index.next, frame.endOffset)
             case .flaw(let flaw, let header):
+                end = nil
                 let behind = before + UInt64(header.map { $0.frameLength } ?? 1)
                 let next = try onDisk { () throws(FileError) in
                     try scanner.seekFrame(from: behind)
@@ -110,6 +115,21 @@ extension LogSnapshot {
             }
             step.byteCount += scanner.position - before
         }
+        if scanner.position >= segment.size, let end, let cut = cut(of: segment, endingAt: end) {
+            step.damages.append(cut)
+        }
         return scanner.position
+    }
+
+    /// The damage of a closed segment whose sound frames end before the next segment begins.
+    private func cut(
+        of segment: Segment, endingAt end: (index: LogIndex, offset: Offset)
+    ) -> Damage? {
+        guard segment.baseOffset < active.baseOffset else { return nil }
+        let next = self.segment(segmentNumber(of: segment.baseOffset) + 1).header
+        guard end.index < next.baseIndex else { return nil }
+        return Damage(
+            offsets: end.offset.rawValue..<max(end.offset, next.baseOffset).rawValue,
+            path: segment.store.path, position: segment.size, reason: "the last frames are missing")
     }
 }

@@ -167,6 +167,8 @@ struct RepairTests {
         try harness.start(first)
         let cut = FileError(.read, Self.store, code: 0, reason: .inputOutput)
         #expect(try check(first, of: harness) == .beyondRepair(cut))
+        let scrubbed = try harness.replica(first)?.log.snapshot.scrub(from: nil, bytesMax: .max)
+        #expect(scrubbed?.damages.map(\.path) == [Self.store])
     }
 
     @Test("a contradiction stops the replica, not the process", arguments: [true, false])
