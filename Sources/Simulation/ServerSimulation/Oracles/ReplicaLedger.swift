@@ -47,6 +47,9 @@ final class ReplicaLedger {
         if before.clusterID != after.clusterID { floors = [:] }
     }
 
+    /// Forgets the terms of a topic, one of whose partitions has lost all its voters.
+    func noteLossOfTerms(of topic: TopicID) { terms[topic] = nil }
+
     private func noteDeletion(of topic: ClusterState.Topic?) {
         guard let topic, let term = terms[topic.id] else { return }
         floors[topic.name] = max(term, floors[topic.name] ?? .zero)

@@ -177,6 +177,9 @@ final class ClusterOperator {
                 .compactMap { $0.shard.host?.node.replica(of: group)?.log.highWatermark }
             world.records.noteLoss(of: group, from: kept.max() ?? .zero)
             world.offsets.noteLoss(of: group)
+            if lost.isSuperset(of: placement.wanted.voters) {
+                world.replicas.noteLossOfTerms(of: group.topic)
+            }
         }
         // The deletion of a topic may be lost with the servers, so that the topic comes back.
         for replica in survivors.flatMap({ $0.shard.host?.node.sortedReplicas ?? [] })
