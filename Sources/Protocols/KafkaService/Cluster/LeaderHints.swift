@@ -67,13 +67,13 @@ extension FetchResponse {
     /// Adds the leaders of partitions that this server does not lead.
     ///
     /// - Parameter rows: The rows of the response, in its order.
-    mutating func nameLeaders(_ hints: consuming LeaderHints, of rows: [FetchCall.Row]) {
+    mutating func nameLeaders(_ hints: consuming LeaderHints, of rows: [FetchRow]) {
         var rows = rows[...]
         for topic in responses.indices {
             for place in responses[topic].partitions.indices {
                 guard let row = rows.popFirst(), row.errorCode == .notLeaderOrFollower,
                     let partition = row.partition,
-                    let leader = hints.leader(of: partition.topic, row.item.partition)
+                    let leader = hints.leader(of: partition.topic, row.item.key.partition)
                 else { continue }
                 responses[topic].partitions[place].currentLeader.leaderId = leader.id
                 responses[topic].partitions[place].currentLeader.leaderEpoch = leader.epoch

@@ -3,7 +3,7 @@
 internal import BrokerRuntime
 
 /// The servers in the rack of a consumer, which reads from them instead of from other racks (KIP-392).
-struct NearbyReplicas: Sendable {
+struct NearbyReplicas: Sendable, Equatable {
     /// Whether this server is in the consumer's rack.
     let includesThisServer: Bool
     private let brokers: [Int32]

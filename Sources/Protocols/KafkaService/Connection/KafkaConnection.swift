@@ -88,7 +88,12 @@ final class KafkaConnection: ChannelDuplexHandler {
     /// The client id of the latest request.
     var clientID: String?
     /// The sender of the requests, as far as it has proven who it is.
-    var caller = Caller(principal: .anonymous, host: "") { didSet { client?.note(caller) } }
+    var caller = Caller(principal: .anonymous, host: "") {
+        didSet {
+            client?.note(caller)
+            session?.forgetRights()
+        }
+    }
     /// The connection in the list of clients, while it is open.
     private var client: ConnectedClient?
     /// The address that the client is told for this node.

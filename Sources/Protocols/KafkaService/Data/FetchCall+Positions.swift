@@ -16,41 +16,47 @@ internal import Records
 //
 // Clients begin anew after "out of range", so only a leader may say that of records that may come.
 extension FetchCall {
-    /// Whether the partition may have records to read; sets the row's error otherwise.
-    func examine(_ number: Int) -> Bool {
-        guard let partition = rows[number].partition else { return false }
-        let role = connection.handlers.role(in: partition)
-        let isNearby = nearby?.includesThisServer == true && partition.isFollowingClosely
+    /// Visits a row: returns whether its partition may have records to read, or sets its error.
+    func examine(_ place: Int) -> Bool {
+        var row = session.rows[place]
+        defer { session.rows[place] = row }
+        (row.batches, row.preferredReplica) = (nil, nil)
+        (row.isPassedOver, row.isIdle) = (false, false)
+        guard let partition = row.partition else { return false }
+        var state = partition.readState
+        let role = state.isLeading ? .leader : connection.handlers.role(in: partition)
+        // A leader's state must not be older than the knowledge that it leads.
+        if !state.isLeading { state = partition.readState }
+        row.version = state.version
+        let isNearby = nearby?.includesThisServer == true && state.isFollowingClosely
         guard role != .follower || isNearby else {
-            rows[number].errorCode = .notLeaderOrFollower
+            row.errorCode = .notLeaderOrFollower
             return false
         }
+        let bounds: Range<Offset>
         do throws(Fault) {
-            let bounds = try partition.bounds
-            rows[number].highWatermark = bounds.upperBound.rawValue
-            rows[number].logStart = bounds.lowerBound.rawValue
-            rows[number].errorCode = Self.compare(
-                rows[number].item.leaderEpoch, with: partition.term)
-            guard rows[number].errorCode == .none else { return false }
-            let offset = rows[number].item.offset
-            if offset < bounds.lowerBound.rawValue {
-                rows[number].errorCode =
-                    role == .follower ? .offsetNotAvailable : .offsetOutOfRange
-                return false
-            }
-            if offset > bounds.upperBound.rawValue {
-                examineBeyond(number, of: partition, as: role)
-                return false
-            }
-            if role == .leader, let replica = nearby?.replica(of: partition) {
-                rows[number].preferredReplica = replica
-                return false
-            }
-            return offset < bounds.upperBound.rawValue
+            bounds = if let known = state.bounds { known } else { try partition.bounds }
         } catch {
-            rows[number].fail(error)
+            row.fail(error)
             return false
         }
+        row.highWatermark = bounds.upperBound.rawValue
+        row.logStart = bounds.lowerBound.rawValue
+        row.errorCode = Self.compare(row.item.leaderEpoch, with: state.term)
+        guard row.errorCode == .none else { return false }
+        if row.item.offset < row.logStart {
+            row.errorCode = role == .follower ? .offsetNotAvailable : .offsetOutOfRange
+        } else if row.item.offset > row.highWatermark {
+            examineBeyond(&row, at: place, as: role)
+        } else if role == .leader, let replica = nearby?.replica(of: partition) {
+            row.preferredReplica = replica
+        } else if row.item.offset < row.highWatermark {
+            return true
+        } else {
+            // Any other role depends on the cluster's view, which notifies nobody.
+            row.isIdle = (state.isLeading || isNearby) && row.confirmation == .none
+        }
+        return false
     }
 
     /// Compares the client's leader epoch with the partition's term (KIP-320).
@@ -60,36 +66,29 @@ extension FetchCall {
     }
 
     /// Handles a position beyond the high watermark.
-    private func examineBeyond(_ number: Int, of partition: Partition, as role: PartitionRole) {
-        switch role {
-        case .newLeader: break
-        case .follower: if isLate { rows[number].errorCode = .offsetNotAvailable }
-        case .leader:
-            if rows[number].confirmation == .done {
-                rows[number].errorCode = .offsetOutOfRange
-            } else {
-                confirm(number, of: partition)
+    private func examineBeyond(_ row: inout FetchRow, at place: Int, as role: PartitionRole) {
+        switch (role, row.confirmation) {
+        case (.newLeader, _), (.leader, .underWay): break
+        case (.follower, _): if isLate { row.errorCode = .offsetNotAvailable }
+        case (.leader, .done): row.errorCode = .offsetOutOfRange
+        case (.leader, .none):
+            // The other replicas confirm that this server leads; then the row is visited again.
+            row.confirmation = .underWay
+            let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
+            row.partition?.confirmLeadership { result in
+                loop.execute { connection.value.fetches[id]?.endConfirmation(at: place, result) }
             }
         }
     }
 
-    /// Has the other replicas confirm that this server leads, then examines the position again.
-    private func confirm(_ number: Int, of partition: Partition) {
-        guard rows[number].confirmation == .none else { return }
-        rows[number].confirmation = .underWay
-        let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
-        partition.confirmLeadership { result in
-            loop.execute { connection.value.fetches[id]?.endConfirmation(of: number, result) }
-        }
-    }
-
-    private func endConfirmation(of number: Int, _ result: Result<Void, Fault>) {
-        rows[number].confirmation = .done
+    private func endConfirmation(at place: Int, _ result: Result<Void, Fault>) {
+        session.rows[place].confirmation = .done
         if case .failure(let fault) = result {
             // The client looks for the leader.
-            rows[number].partition = nil
-            rows[number].fail(fault)
+            session.rows[place].partition = nil
+            session.rows[place].fail(fault)
         }
+        session.markDue(place)
         look()
     }
 }

@@ -2,7 +2,6 @@
 
 internal import AccessCore
 internal import BrokerRuntime
-internal import ClusterCore
 internal import CommitLog
 internal import Faults
 internal import KafkaProtocol
@@ -20,39 +19,11 @@ internal import Records
 /// ```
 ///
 /// The event loop itself reads records near the end of the log, which are in the page cache; a
-/// reader thread reads the rest in one go. A waiting fetch holds no records, only the request.
+/// reader thread reads the rest in one go. A waiting fetch holds no records, only the request. Each look
+/// visits only the rows that its ``FetchSession`` has due.
 ///
 /// Owned by the connection's event loop.
 final class FetchCall {
-    /// A requested partition and its result.
-    struct Row: Sendable {
-        var item: FetchSession.Item
-        /// The index in the session.
-        var place: Int
-        var partition: Partition?
-        var errorCode = KafkaErrorCode.none
-        /// The fault, if the partition could not be read.
-        var fault: Fault?
-        var batches: FetchedBatches?
-        var highWatermark: Int64 = -1
-        var logStart: Int64 = -1
-        /// Whether records were left out because the response is full.
-        var isPassedOver = false
-        /// The server from which the client should read instead; `nil` for this one.
-        var preferredReplica: Int32?
-        /// Whether the other replicas have confirmed that this server leads the partition.
-        var confirmation = Confirmation.none
-
-        enum Confirmation: Sendable { case none, underWay, done }
-
-        var byteCount: Int { batches?.byteCount ?? 0 }
-        /// Whether more records exist than the response holds, so that waiting is pointless.
-        var hasMore: Bool {
-            guard let batches, !batches.isEmpty else { return isPassedOver }
-            return batches.nextOffset.rawValue < highWatermark
-        }
-    }
-
     /// The room that a response always has, even when the server's budget is used up.
     private static let bytesFree = 64 << 10
 
@@ -64,8 +35,9 @@ final class FetchCall {
     private var scope: RequestScope
     /// The servers in the client's rack; `nil` if it names none.
     let nearby: NearbyReplicas?
-    var rows: [Row]
-    private var watch: RecordsWatch?
+    let session: FetchSession
+    /// Whether the response leaves out partitions without news.
+    let isIncremental: Bool
     private var timer: Scheduled<Void>?
     /// Whether the time to wait is over.
     private(set) var isLate: Bool
@@ -76,14 +48,15 @@ final class FetchCall {
     private(set) var waited: Int64 = 0
 
     init(
-        _ request: FetchRequest, rows: [Row], answer: Answer, context: RequestContext,
+        _ request: FetchRequest, session: FetchSession, answer: Answer, context: RequestContext,
         connection: KafkaConnection
     ) {
         self.answer = answer
         version = context.apiVersion
         scope = context.scope
         self.connection = connection
-        self.rows = rows
+        self.session = session
+        isIncremental = request.sessionEpoch > 0
         let settings = connection.settings
         // With a limit of 0 the first batch is returned all the same, as in Kafka.
         bytesMax = min(
@@ -102,6 +75,7 @@ final class FetchCall {
                 among: handlers.endpoints(
                     advertised: connection.advertised, inRack: request.rackId),
                 seenBy: handlers.brokerID)
+        session.begin(context, nearby: nearby)
     }
 
     /// Reads records, then answers or waits.
@@ -109,24 +83,21 @@ final class FetchCall {
         guard !isAnswered else { return }
         if let start = waitStart.take() { waited += .now - start }
         checkAccess()
+        session.collectChanges()
         // Use only what the budget has left, since responses to slow clients count in it.
         let room = min(bytesMax, max(Self.bytesFree, connection.budget.bytesLeft))
         var left = room
         var slow: [Int] = []
-        for number in rows.indices {
-            rows[number].batches = nil
-            rows[number].isPassedOver = false
-            rows[number].preferredReplica = nil
-            guard examine(number) else { continue }
+        for place in session.due where examine(place) {
             guard left > 0 else {
-                rows[number].isPassedOver = true
+                session.rows[place].isPassedOver = true
                 continue
             }
-            guard slow.isEmpty, let found = readCached(number, left: left) else {
-                slow.append(number)
+            guard slow.isEmpty, let found = readCached(place, left: left) else {
+                slow.append(place)
                 continue
             }
-            rows[number].take(found, left: &left, isFirst: left == room)
+            session.rows[place].take(found, left: &left, isFirst: left == room)
         }
         if slow.isEmpty { decide() } else { readOnThread(slow, left: left, isFirst: left == room) }
     }
@@ -134,19 +105,20 @@ final class FetchCall {
     /// Asks for the right to read again if the access rules have changed since.
     private func checkAccess() {
         guard scope.noticesNewRules() else { return }
-        for number in rows.indices {
-            guard let partition = rows[number].partition,
+        for place in session.allPlaces {
+            guard let partition = session.rows[place].partition,
                 !scope.allows(.read, on: Resource(.topic, partition.topic))
             else { continue }
-            rows[number].partition = nil
-            rows[number].errorCode = .topicAuthorizationFailed
+            session.rows[place].partition = nil
+            session.rows[place].errorCode = .topicAuthorizationFailed
+            session.markDue(place)
         }
     }
 
-    private func readCached(_ number: Int, left: Int) -> FetchedBatches? {
-        let item = rows[number].item
+    private func readCached(_ place: Int, left: Int) -> FetchedBatches? {
+        let item = session.rows[place].item
         do throws(Fault) {
-            return try rows[number].partition?.read(
+            return try session.rows[place].partition?.read(
                 from: Offset(item.offset), bytesMax: min(item.bytesMax, left), mayBlock: false,
                 into: SocketMemory.source)
         } catch {
@@ -155,8 +127,8 @@ final class FetchCall {
         }
     }
 
-    private func readOnThread(_ numbers: [Int], left: Int, isFirst: Bool) {
-        let asked = numbers.map { rows[$0] }
+    private func readOnThread(_ places: [Int], left: Int, isFirst: Bool) {
+        let asked = places.map { session.rows[$0] }
         let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
         let budget = self.connection.budget
         let isQueued = asked.first?.partition?.onReaderThread {
@@ -167,16 +139,16 @@ final class FetchCall {
             loop.execute {
                 // Release the reservation last: a large response now counts in the budget itself.
                 defer { budget.giveBack(room) }
-                connection.value.fetches[id]?.take(read, at: numbers)
+                connection.value.fetches[id]?.take(read, at: places)
             }
         }
         guard isQueued == true else {
-            for number in numbers { rows[number].errorCode = .notLeaderOrFollower }
+            for place in places { session.rows[place].errorCode = .notLeaderOrFollower }
             return decide()
         }
     }
 
-    private static func read(_ rows: [Row], left: Int, isFirst: Bool) -> [Row] {
+    private static func read(_ rows: [FetchRow], left: Int, isFirst: Bool) -> [FetchRow] {
         var rows = rows
         var isFirst = isFirst
         var left = left
@@ -201,24 +173,27 @@ final class FetchCall {
         return rows
     }
 
-    private func take(_ read: [Row], at numbers: [Int]) {
+    private func take(_ read: [FetchRow], at places: [Int]) {
         guard !isAnswered else { return }
-        for (row, number) in zip(read, numbers) { rows[number] = row }
+        // A look in between may have withdrawn the right to read.
+        for (row, place) in zip(read, places) where session.rows[place].partition != nil {
+            session.rows[place] = row
+            session.markDue(place)
+        }
         decide()
     }
 
     private func decide() {
-        // The end of a confirmation continues the call.
-        guard !rows.contains(where: { $0.confirmation == .underWay }) else { return }
-        let found = rows.reduce(0) { $0 + $1.byteCount }
-        let hasError = rows.contains { $0.errorCode != .none || $0.preferredReplica != nil }
-        // If the response is full, waiting would add nothing.
-        let isFull = rows.contains { $0.hasMore }
-        if isLate || hasError || found >= bytesMin || isFull || rows.isEmpty {
-            finish()
-        } else {
-            wait()
+        var found = 0
+        var isFinal = isLate || session.isEmpty
+        for place in session.due {
+            // The end of a confirmation continues the call.
+            guard session.rows[place].confirmation != .underWay else { return }
+            found += session.rows[place].byteCount
+            // If the response is full, waiting would add nothing.
+            if session.rows[place].isRedirected || session.rows[place].hasMore { isFinal = true }
         }
+        if isFinal || found >= bytesMin { finish() } else { wait() }
     }
 
     // MARK: Waiting
@@ -231,33 +206,13 @@ final class FetchCall {
                 connection.value.fetches[id]?.endWait()
             }
         }
-        let watch = RecordsWatch {
-            loop.execute { connection.value.fetches[id]?.look() }
-        }
-        self.watch = watch
-        // Drop the records while waiting: they are read again, together with the new ones.
-        for number in rows.indices { rows[number].batches = nil }
-        for row in rows {
-            guard let partition = row.partition else { continue }
-            // Watch from the last seen high watermark, so that no records are missed in between.
-            let seen = Offset(max(row.highWatermark, row.item.offset))
-            do throws(Fault) {
-                guard try partition.watch(watch, beyond: seen) else {
-                    watch.cancel()
-                    return loop.execute { connection.value.fetches[id]?.look() }
-                }
-            } catch  where partition.isReadable {
-                // A partition whose disk has failed gets no records, but the others may.
-            } catch {
-                watch.cancel()
-                return loop.execute { connection.value.fetches[id]?.look() }
-            }
-        }
+        // The records are read again, together with the new ones.
+        session.rest()
+        session.changes.wait { loop.execute { connection.value.fetches[id]?.look() } }
     }
 
     private func endWait() {
         isLate = true
-        watch?.cancel()
         look()
     }
 
@@ -267,7 +222,6 @@ final class FetchCall {
     /// Cancels the fetch after the client has disconnected.
     func cancel() {
         isAnswered = true
-        watch?.cancel()
         timer?.cancel()
     }
 
@@ -275,23 +229,5 @@ final class FetchCall {
         guard !isAnswered else { return }
         cancel()
         connection.finish(self)
-    }
-}
-
-extension FetchCall.Row {
-    /// Sets the row's error.
-    mutating func fail(_ fault: Fault) {
-        self.fault = fault
-        errorCode = KafkaErrorCode(ofFetch: fault)
-    }
-
-    /// Adds batches if they fit into the response; the first ones are added whatever their size.
-    fileprivate mutating func take(_ found: FetchedBatches, left: inout Int, isFirst: Bool) {
-        guard isFirst || found.byteCount <= left else {
-            isPassedOver = true
-            return
-        }
-        batches = found
-        left -= min(left, found.byteCount)
     }
 }

@@ -19,14 +19,9 @@ extension KafkaConnection {
             response.errorCode = error
             return answer.send(response, .fetch, version)
         }
-        let rows: [FetchCall.Row]
-        if let session {
-            rows = session.entries.enumerated().map { Self.row($1.item, at: $0, context) }
-        } else {
-            rows = Self.items(of: request).enumerated().map { Self.row($1, at: $0, context) }
-        }
         let call = FetchCall(
-            request, rows: rows, answer: answer, context: context, connection: self)
+            request, session: session ?? FetchSession(id: 0, items: Self.items(of: request)),
+            answer: answer, context: context, connection: self)
         fetches[answer.id] = call
         let (connection, id, loop) = (answer.connection, answer.id, answer.loop)
         note(
@@ -56,54 +51,30 @@ extension KafkaConnection {
             session = FetchSession(id: Int32.random(in: 1...Int32.max), items: items)
             return nil
         }
-        guard var session, session.id == request.sessionId else { return .fetchSessionIdNotFound }
+        guard let session, session.id == request.sessionId else { return .fetchSessionIdNotFound }
         guard session.epoch == request.sessionEpoch else { return .invalidFetchSessionEpoch }
-        self.session = nil
         let forgotten = request.forgottenTopicsData.flatMap { topic in
-            topic.partitions.map { partition in
-                FetchSession.Item(
-                    topic: topic.topic, topicID: topic.topicId, partition: partition, offset: 0,
-                    leaderEpoch: -1, bytesMax: 0)
+            topic.partitions.map {
+                FetchRow.Key(topic: topic.topic, topicID: topic.topicId, partition: $0)
             }
         }
         guard session.change(Self.items(of: request), forgetting: forgotten) else {
+            self.session = nil
             return .fetchSessionIdNotFound
         }
-        session.countRequest()
-        self.session = session
         return nil
     }
 
-    private static func items(of request: FetchRequest) -> [FetchSession.Item] {
+    private static func items(of request: FetchRequest) -> [FetchRow.Item] {
         request.topics.flatMap { topic in
             topic.partitions.map { partition in
-                FetchSession.Item(
-                    topic: topic.topic, topicID: topic.topicId, partition: partition.partition,
+                FetchRow.Item(
+                    key: FetchRow.Key(
+                        topic: topic.topic, topicID: topic.topicId, partition: partition.partition),
                     offset: partition.fetchOffset, leaderEpoch: partition.currentLeaderEpoch,
                     bytesMax: Int(max(0, partition.partitionMaxBytes)))
             }
         }
-    }
-
-    private static func row(
-        _ item: FetchSession.Item, at place: Int, _ context: RequestContext
-    ) -> FetchCall.Row {
-        var row = FetchCall.Row(item: item, place: place)
-        let usesIDs = context.apiVersion >= 13
-        do throws(Fault) {
-            if usesIDs {
-                row.partition = try context.scope.partition(
-                    id: TopicID(high: item.topicID.high, low: item.topicID.low),
-                    number: Int(item.partition), for: .read)
-            } else {
-                row.partition = try context.scope.partition(
-                    item.topic, Int(item.partition), for: .read)
-            }
-        } catch {
-            row.fail(error)
-            if usesIDs, error.code == .topicNotFound { row.errorCode = .unknownTopicId }
-        }
-        return row
     }
 
     // MARK: Response
@@ -111,12 +82,12 @@ extension KafkaConnection {
     /// Sends the response to a fetch.
     func finish(_ call: FetchCall) {
         fetches[call.answer.id] = nil
+        let rows = call.session.respond(isIncremental: call.isIncremental)
         note(
-            call.rows.compactMap { row in
+            rows.compactMap { row in
                 row.fault.map { Refused(place: Self.place(of: row), fault: $0) }
             }, in: .fetch, call.answer.id)
         note(call.answer.id, waited: call.waited)
-        let rows = rowsToSend(call)
         let wait = handlers.broker.usage.add(
             rows.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
         var response = FetchResponse()
@@ -125,7 +96,7 @@ extension KafkaConnection {
         var batches: [FetchedBatches] = []
         for row in rows {
             var data = FetchResponse.PartitionData()
-            data.partitionIndex = row.item.partition
+            data.partitionIndex = row.item.key.partition
             data.errorCode = row.errorCode
             data.highWatermark = row.highWatermark
             data.lastStableOffset = row.highWatermark
@@ -139,12 +110,12 @@ extension KafkaConnection {
             }
             let isSameTopic =
                 response.responses.last.map {
-                    $0.topic == row.item.topic && $0.topicId == row.item.topicID
+                    $0.topic == row.item.key.topic && $0.topicId == row.item.key.topicID
                 } ?? false
             if !isSameTopic {
                 var topic = FetchResponse.FetchableTopicResponse()
-                topic.topic = row.item.topic
-                topic.topicId = row.item.topicID
+                topic.topic = row.item.key.topic
+                topic.topicId = row.item.key.topicID
                 response.responses.append(topic)
             }
             response.responses[response.responses.count - 1].partitions.append(data)
@@ -156,31 +127,9 @@ extension KafkaConnection {
         pause(milliseconds: wait)
     }
 
-    private static func place(of row: FetchCall.Row) -> String {
-        let item = row.item
-        let topic = item.topic.isEmpty ? TopicID(item.topicID).text : item.topic
-        return row.partition?.name ?? "\(topic)-\(item.partition)"
-    }
-
-    /// The rows to send: in a session, only those with news.
-    private func rowsToSend(_ call: FetchCall) -> [FetchCall.Row] {
-        guard var session else { return call.rows }
-        let isFirst = session.epoch == 1
-        var said: [(place: Int, highWatermark: Int64, logStart: Int64, hasRecords: Bool)] = []
-        let rows = call.rows.filter { row in
-            let entry = session.entries[row.place]
-            let isNew =
-                isFirst || row.errorCode != .none || row.byteCount > 0
-                || row.preferredReplica != nil
-                || entry.saidHighWatermark != row.highWatermark
-                || entry.saidLogStart != row.logStart
-            if isNew {
-                said.append((row.place, row.highWatermark, row.logStart, row.byteCount > 0))
-            }
-            return isNew
-        }
-        session.note(said)
-        self.session = session
-        return rows
+    private static func place(of row: FetchRow) -> String {
+        let key = row.item.key
+        let topic = key.topic.isEmpty ? TopicID(key.topicID).text : key.topic
+        return row.partition?.name ?? "\(topic)-\(key.partition)"
     }
 }

@@ -16,13 +16,22 @@ internal import Threading
 /// Changed by the control thread; any thread may read.
 final class Catalog: Sendable {
     /// A topic with its description and partitions.
-    struct Entry {
-        var topic: ClusterState.Topic
+    ///
+    /// A class, since each lookup of a partition copies it.
+    final class Entry: Sendable {
+        let topic: ClusterState.Topic
         /// The settings that the topic's replicas on this server have.
-        var settings: EffectiveSettings
-        var description: TopicDescription
+        let settings: EffectiveSettings
+        let description: TopicDescription
         /// Indexed by partition number.
-        var partitions: [Partition]
+        let partitions: [Partition]
+
+        init(_ applied: AppliedTopic, partitions: [Partition]) {
+            topic = applied.topic
+            settings = applied.settings
+            description = TopicDescription(applied)
+            self.partitions = partitions
+        }
     }
 
     private struct State {
@@ -110,9 +119,7 @@ final class Catalog: Sendable {
                 known[number].apply(applied.settings.values)
                 return known[number]
             }
-            return Entry(
-                topic: applied.topic, settings: applied.settings,
-                description: TopicDescription(applied), partitions: partitions)
+            return Entry(applied, partitions: partitions)
         }
         state.withLock { state in
             for entry in entries {

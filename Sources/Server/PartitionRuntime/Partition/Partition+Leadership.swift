@@ -78,13 +78,11 @@ extension Partition {
     /// Whether consumers may read from this server although another one leads the partition.
     ///
     /// Not while the replica has no leader or lags behind it.
-    public var isFollowingClosely: Bool {
-        published.withLock { $0.follows && !$0.isLagging && $0.refusal == nil }
-    }
+    public var isFollowingClosely: Bool { published.withLock { $0.isFollowingClosely } }
 
-    func setFollowers(_ servers: [UInt32]) { published.withLock { $0.followers = servers } }
+    func setFollowers(_ servers: [UInt32]) { set(\.followers, to: servers) }
 
-    func setLagging(_ isLagging: Bool) { published.withLock { $0.isLagging = isLagging } }
+    func setLagging(_ isLagging: Bool) { set(\.isLagging, to: isLagging) }
 
     func setSole(_ isSole: Bool) { published.withLock { $0.isSole = isSole } }
 }

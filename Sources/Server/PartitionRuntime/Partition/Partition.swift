@@ -55,6 +55,7 @@ public final class Partition: Sendable {
         /// Callers that wait until the partition has a leader.
         var leaderWaiters: [Waiter] = []
         var waiters: [(offset: Offset, waiter: any RecordsWaiter)] = []
+        var subscribers = Subscribers()
         /// The fault for readers and waiters once the partition was withdrawn.
         var refusal: Fault?
         var state = PartitionState.online
@@ -66,6 +67,10 @@ public final class Partition: Sendable {
 
         /// Whether the partition has a leader, here or elsewhere, or has failed.
         var isSettled: Bool { leadingTerm != nil || follows || refusal != nil }
+
+        var isFollowingClosely: Bool { follows && !isLagging && refusal == nil }
+
+        var bounds: Range<Offset>? { snapshot.map { $0.logStartOffset..<$0.highWatermark } }
 
         mutating func takeLeaderWaiters() -> [Waiter] {
             defer { leaderWaiters = [] }
@@ -120,7 +125,18 @@ public final class Partition: Sendable {
     /// The term under which records are appended: the leader epoch of Kafka's clients.
     public var term: Term { published.withLock { $0.term } }
 
-    func setTerm(_ term: Term) { published.withLock { $0.term = term } }
+    func setTerm(_ term: Term) { set(\.term, to: term) }
+
+    /// Changes a part of the ``readState`` that ends no wait.
+    func set<Value: Equatable & Sendable>(
+        _ part: WritableKeyPath<Published, Value>, to value: Value
+    ) {
+        published.withLock { published in
+            guard published[keyPath: part] != value else { return }
+            published[keyPath: part] = value
+            published.subscribers.noteChange(isUrgent: false)
+        }
+    }
 
     /// Whether this node leads the partition and takes its records.
     public var isLeading: Bool { published.withLock { $0.leadingTerm != nil } }
@@ -144,8 +160,11 @@ public final class Partition: Sendable {
     }
 
     private func change(_ body: (inout Published) -> Void) {
+        var callbacks: [ChangeQueue.Callback] = []
         let (woken, watches) = published.withLock { published -> ([Waiter], [any RecordsWaiter]) in
             body(&published)
+            // Readers wait for the end of an election, so that they can name the new leader.
+            callbacks = published.subscribers.noteChange(isUrgent: published.isSettled)
             guard published.isSettled else { return ([], []) }
             let watches = published.waiters.map(\.waiter).filter(\.wantsLeader)
             published.waiters.removeAll { $0.waiter.wantsLeader }
@@ -153,6 +172,7 @@ public final class Partition: Sendable {
         }
         for waiter in woken { waiter.wake(.success(())) }
         for watch in watches { watch.wake(.success(())) }
+        for callback in callbacks { callback() }
     }
 
     /// Whether the partition has a leader, here or elsewhere, or has failed.
@@ -470,11 +490,16 @@ extension Partition {
     ///
     /// - Parameter isSole: Whether no other server can know more committed records.
     func publish(_ snapshot: LogSnapshot, state: PartitionState, isSole: Bool, hasCopies: Bool) {
+        var callbacks: [ChangeQueue.Callback] = []
         let woken = published.withLock { published -> [any RecordsWaiter] in
+            let before = published.bounds
             precondition(
-                snapshot.highWatermark >= published.snapshot?.highWatermark ?? .zero,
-                "the high watermark fell")
+                snapshot.highWatermark >= before?.upperBound ?? .zero, "the high watermark fell")
             published.snapshot = snapshot
+            let hasRecords = snapshot.highWatermark != before?.upperBound
+            if hasRecords || snapshot.logStartOffset != before?.lowerBound {
+                callbacks = published.subscribers.noteChange(isUrgent: hasRecords)
+            }
             published.state = state
             published.isSole = isSole
             published.hasCopies = hasCopies
@@ -488,6 +513,7 @@ extension Partition {
             return woken
         }
         for waiter in woken { waiter.wake(.success(())) }
+        for callback in callbacks { callback() }
     }
 
     /// Records damage that was found while the log is open; returns whether it is new.
@@ -522,6 +548,7 @@ extension Partition {
             published.snapshot = snapshot
             published.state = state
             published.refusal = nil
+            published.subscribers.noteChange(isUrgent: false)
         }
         inbox.withLock { $0.refusal = nil }
     }
@@ -536,7 +563,9 @@ extension Partition {
     /// Refuses appends and fails all waiters; reads go on only with `keepingSnapshot`.
     func withdraw(_ fault: Fault, state: PartitionState, keepingSnapshot: Bool = false) {
         refuseAppends(fault)
+        var callbacks: [ChangeQueue.Callback] = []
         let woken = published.withLock { published -> [any RecordsWaiter] in
+            callbacks = published.subscribers.noteChange(isUrgent: true)
             published.refusal = published.refusal ?? fault
             published.state = state
             if !keepingSnapshot { published.snapshot = nil }
@@ -544,6 +573,7 @@ extension Partition {
             return published.waiters.map(\.waiter) + published.takeLeaderWaiters()
         }
         for waiter in woken { waiter.wake(.failure(fault)) }
+        for callback in callbacks { callback() }
     }
 }
 

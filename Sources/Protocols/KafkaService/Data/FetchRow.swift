@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AccessCore
+internal import BrokerRuntime
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import KafkaProtocol
+internal import Records
+
+/// A partition that a client fetches, with the result of the latest visit.
+struct FetchRow: Sendable {
+    /// A partition as a request names it.
+    struct Key: Hashable, Sendable {
+        /// The topic's name; empty in versions that use topic ids.
+        var topic: String
+        var topicID: KafkaUUID
+        var partition: Int32
+    }
+
+    /// A partition to fetch, with the client's position.
+    struct Item: Sendable {
+        var key: Key
+        var offset: Int64
+        var leaderEpoch: Int32
+        var bytesMax: Int
+    }
+
+    enum Confirmation: Sendable { case none, underWay, done }
+
+    var item: Item
+    /// `nil` unless the client may read it.
+    var partition: Partition?
+    var errorCode = KafkaErrorCode.none
+    /// The fault, if the partition could not be read.
+    var fault: Fault?
+    var batches: FetchedBatches?
+    var highWatermark: Int64 = -1
+    var logStart: Int64 = -1
+    /// The version of the partition's state that these values are from.
+    var version: UInt64 = 0
+    /// Whether the result stays the same until the partition or the request changes.
+    var isIdle = false
+    /// Whether records were left out because the response is full.
+    var isPassedOver = false
+    /// The server from which the client should read instead; `nil` for this one.
+    var preferredReplica: Int32?
+    /// Whether the other replicas have confirmed that this server leads the partition.
+    var confirmation = Confirmation.none
+
+    var byteCount: Int { batches?.byteCount ?? 0 }
+
+    /// Whether more records exist than the response holds, so that waiting is pointless.
+    var hasMore: Bool {
+        guard let batches, !batches.isEmpty else { return isPassedOver }
+        return batches.nextOffset.rawValue < highWatermark
+    }
+
+    /// Whether the client has to act on the result at once.
+    var isRedirected: Bool { errorCode != .none || preferredReplica != nil }
+
+    /// Finds the partition, if the caller may read it.
+    mutating func resolve(_ context: RequestContext) {
+        let key = item.key
+        let usesIDs = context.apiVersion >= 13
+        do throws(Fault) {
+            if usesIDs {
+                partition = try context.scope.partition(
+                    id: TopicID(key.topicID), number: Int(key.partition), for: .read)
+            } else {
+                partition = try context.scope.partition(key.topic, Int(key.partition), for: .read)
+            }
+        } catch {
+            partition = nil
+            fail(error)
+            if usesIDs, error.code == .topicNotFound { errorCode = .unknownTopicId }
+        }
+    }
+
+    /// Sets the row's error.
+    mutating func fail(_ fault: Fault) {
+        self.fault = fault
+        errorCode = KafkaErrorCode(ofFetch: fault)
+    }
+
+    /// Adds batches if they fit into the response; the first ones are added whatever their size.
+    mutating func take(_ found: FetchedBatches, left: inout Int, isFirst: Bool) {
+        guard isFirst || found.byteCount <= left else {
+            isPassedOver = true
+            return
+        }
+        batches = found
+        left -= min(left, found.byteCount)
+    }
+}
