@@ -3,7 +3,7 @@
 package import Records
 internal import Synchronization
 
-/// What a reader has to know of a partition before it reads, at one moment.
+/// The state of a partition that decides whether a reader may read, at one moment.
 package struct ReadState: Sendable {
     /// See ``Partition/bounds``; `nil` if the partition cannot be read.
     package var bounds: Range<Offset>?
