@@ -6,8 +6,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <linux/magic.h>
+#include <sys/vfs.h>
+#endif
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
@@ -22,6 +29,46 @@ long cordwood_pread_cached(int descriptor, void *buffer, size_t count, int64_t p
     return -1;
 #endif
 }
+
+#ifdef STATX_DIOALIGN
+enum { direct_alignment = 4096 };
+
+static int reads_directly(int descriptor) {
+    struct statfs system;
+    struct statx file;
+    return fstatfs(descriptor, &system) == 0 &&
+           (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC) &&
+           statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &file) == 0 &&
+           (file.stx_mask & STATX_DIOALIGN) && file.stx_dio_offset_align > 0 &&
+           file.stx_dio_offset_align <= direct_alignment;
+}
+
+long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position) {
+    if (position < 0 || !reads_directly(descriptor)) return -1;
+    // The flag would affect all users of the descriptor, so the file is opened again.
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
+    int direct = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (direct < 0) return -1;
+    size_t skipped = (size_t)(position % direct_alignment);
+    size_t size = (skipped + count) / direct_alignment * direct_alignment + direct_alignment;
+    char *blocks = aligned_alloc(direct_alignment, size);
+    long found = blocks ? pread(direct, blocks, size, position - (int64_t)skipped) : -1;
+    close(direct);
+    if (found >= 0) {
+        size_t rest = (size_t)found > skipped ? (size_t)found - skipped : 0;
+        found = (long)(rest < count ? rest : count);
+        if (found > 0) memcpy(buffer, blocks + skipped, (size_t)found);
+    }
+    free(blocks);
+    return found;
+}
+#else
+long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position) {
+    (void)descriptor, (void)buffer, (void)count, (void)position;
+    return -1;
+}
+#endif
 
 int cordwood_syncfs(int descriptor) {
 #ifdef __linux__

@@ -88,12 +88,18 @@ public protocol File: AnyObject, Sendable {
     /// call succeeds.
     func sync() throws(FileError)
 
+    /// Reads synced bytes from the device, bypassing the page cache; `nil` if that fails, or if the file
+    /// system does not promise it.
+    func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]?
+
     /// Whether the path still refers to this file; false if it was removed or replaced, or if
     /// another volume was mounted over it.
     var isInPlace: Bool { get }
 }
 
 extension File {
+    public func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? { nil }
+
     public var isInPlace: Bool { true }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSystemCalls
 internal import Disk
 internal import Glibc
 internal import Synchronization
@@ -110,6 +111,17 @@ final class PosixFile: File {
         guard let number = descriptor.enter() else { return nil }
         defer { descriptor.leave() }
         return try SystemCall.readCached(number, into: buffer, at: position, path)
+    }
+
+    func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? {
+        guard let offset = Int64(exactly: position) else { return nil }
+        var bytes = [UInt8](repeating: 0, count: count)
+        let found = try? owner.using(descriptor) {
+            cordwood_pread_direct($0, &bytes, count, offset)
+        }
+        guard let found, found >= 0 else { return nil }
+        bytes.removeLast(count - found)
+        return bytes
     }
 
     func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError) {

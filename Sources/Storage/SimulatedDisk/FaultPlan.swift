@@ -36,6 +36,8 @@ public struct FaultPlan: Sendable, Equatable {
     public var names = Trigger.never
     /// Cached reads miss: ``File/readIfCached(into:at:)`` returns `nil`.
     public var cacheMiss = Trigger.never
+    /// Whether ``File/bytesOnDisk(at:count:)`` works, as on ext4 and XFS.
+    public var readsDirectly = true
     /// Opening a file fails with EMFILE and has no effect.
     public var open = Trigger.never
     /// Writes fail with ENOSPC despite free space, as without free inodes or with a quota.

@@ -49,6 +49,9 @@ extension ForwardingFile {
     ) throws(FileError) -> Int? {
         try base.readIfCached(into: buffer, at: position)
     }
+    public func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? {
+        base.bytesOnDisk(at: position, count: count)
+    }
     public func write(
         _ pieces: [UnsafeRawBufferPointer], at position: UInt64
     ) throws(FileError) {

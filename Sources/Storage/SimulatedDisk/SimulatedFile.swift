@@ -47,6 +47,16 @@ final class SimulatedFile: File {
         }
     }
 
+    func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? {
+        system.state.withLock { state in
+            guard state.plan.readsDirectly, let inode = try? state.file(.read, self),
+                !state.strikes(.read, path)
+            else { return nil }
+            let bytes = state.modelsPowerCuts ? inode.durable : inode.content
+            return Array(bytes.dropFirst(Int(clamping: position)).prefix(count))
+        }
+    }
+
     func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError) {
         try system.state.withLock { state throws(FileError) in
             try state.write(self, pieces, at: position)

@@ -12,6 +12,10 @@
 // with EOPNOTSUPP if that is not supported.
 long cordwood_pread_cached(int descriptor, void *buffer, size_t count, int64_t position);
 
+// Reads like pread, but from the device (O_DIRECT). Returns -1 unless the file is on ext4 or XFS and
+// the kernel confirms that it would not fall back to the page cache.
+long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position);
+
 // Writes all data of the file system that contains an open file, and waits for completion.
 int cordwood_syncfs(int descriptor);
 

@@ -5,19 +5,10 @@ internal import Records
 
 /// Handles the part of the log that may not be on the disk.
 extension LogRecovery {
-    /// Copies stores whose end may not be durable to new files, syncs these and renames them.
+    /// Makes the stores with entries above the last durable one durable, whatever has failed before.
     ///
-    /// A sync that failed before this start may have left pages that are marked clean but never
-    /// reached the disk. Another sync would not write them (Rebello et al., "Can Applications
-    /// Recover from fsync Failures?", ATC '20). Writing the same bytes in place does not help
-    /// either: ext4 assumes that the blocks of such a page are written but leaves their extents
-    /// marked as unwritten, so they read as zeros after a power failure. A new file gets new
-    /// blocks. The rename is atomic, so a crash leaves either the old or the new file, with the
-    /// same bytes.
-    ///
-    /// After an unclean stop, this copies each store that has entries above the last durable one:
-    /// usually just the last segment, up to `segmentBytes`. A log without such entries is not
-    /// changed.
+    /// Where the disk cannot be shown to have their end, they are copied: usually just the last segment,
+    /// up to `segmentBytes`. A log without such entries is not changed.
     mutating func renewTail(
         after durable: LogIndex, before nextIndex: LogIndex, last: Int, end: UInt64
     ) throws(LogError) {
@@ -35,7 +26,8 @@ extension LogRecovery {
             guard from < limit else { continue }
             let source = found[number].store.file
             found[number].store.file = try onDisk { () throws(FileError) in
-                try renew(source, named: SegmentName.store(header.baseOffset), end: limit)
+                try source.secure(Self.ranges(from..<limit, of: source))
+                    ? source : try source.renew(upTo: limit, in: directory, on: fileSystem)
             }
             isRenewed = true
         }
@@ -62,23 +54,15 @@ extension LogRecovery {
         }
     }
 
-    /// Replaces a store with a synced copy of its first bytes.
-    private func renew(
-        _ source: any File, named name: String, end: UInt64
-    ) throws(FileError) -> any File {
-        let path = directory + "/" + SegmentName.rewritten
-        if try fileSystem.status(of: path) != nil { try fileSystem.remove(path) }
-        let copy = try fileSystem.open(path, .create)
-        do throws(FileError) {
-            _ = try Log.copy(0..<end, of: source, to: copy, at: 0)
-            try copy.sync()
-        } catch {
-            // Free the disk space; if the removal fails, the next start removes the file.
-            if error.reason == .noSpace { try fileSystem.remove(path) }
-            throw error
+    /// The bytes that the page cache has of a store, in pieces of at most 1 MiB.
+    private static func ranges(
+        _ range: Range<UInt64>, of store: any File
+    ) throws(FileError) -> [WrittenRange] {
+        var ranges: [WrittenRange] = []
+        for start in stride(from: range.lowerBound, to: range.upperBound, by: 1 << 20) {
+            let count = Int(min(1 << 20, range.upperBound - start))
+            ranges.append(WrittenRange(try store.bytes(at: start, count: count), at: start))
         }
-        let store = directory + "/" + name
-        try fileSystem.rename(path, to: store)
-        return try fileSystem.open(store, .readWrite)
+        return ranges
     }
 }
