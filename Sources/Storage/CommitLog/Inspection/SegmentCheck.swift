@@ -83,6 +83,12 @@ package struct SegmentCheck: Sendable {
 extension Segment {
     /// Whether the file's header differs from the one that was read or written; blocks.
     var isHeaderDamaged: Bool {
-        get throws(FileError) { try store.bytes(at: 0, count: StoreHeader.size) != header.encoded }
+        get throws(FileError) {
+            let bytes = try store.bytes(at: 0, count: StoreHeader.size)
+            // A truncation may have raised the generation since.
+            var expected = header
+            expected.generation = (try? StoreHeader(checking: bytes, group: nil))?.generation ?? 0
+            return bytes != expected.encoded
+        }
     }
 }

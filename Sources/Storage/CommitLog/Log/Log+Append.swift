@@ -135,6 +135,7 @@ extension Log {
             try undoWrite(error)
         }
         producers.commit()
+        redo?.note(run, at: active.size)
         let isReplicated = settings.commitRule == .byCaller
         for header in run.headers {
             active.builder.note(header, at: active.size, interval: settings.indexInterval)
@@ -158,7 +159,9 @@ extension Log {
     /// Writes frames, and new spare room behind them if the present one is too small.
     private func put(_ run: FrameBatch) throws(FileError) {
         let end = active.size + run.byteCount
-        if end > active.spareEnd, unsyncedBytes + run.byteCount <= SpareRoom.unsyncedMax {
+        if end > active.spareEnd, unsyncedBytes + run.byteCount <= SpareRoom.unsyncedMax,
+            redo?.isInUse != true
+        {
             let spare = SpareRoom.size(behind: end, settings)
             do throws(FileError) {
                 try unsafe active.store.write(
@@ -242,12 +245,13 @@ extension Log {
             state = .failed(error)
             throw .failed(error)
         }
-        if syncedIndex < lastIndex || !unsyncedStores.isEmpty || markIsUnsynced {
+        if flushedIndex < lastIndex || !unsyncedStores.isEmpty || markIsUnsynced {
             unsyncedStores.append(active.store)
             markIsUnsynced = false
         }
         closed.append(active.view(in: directory, on: fileSystem, isClosed: true))
         active = next
+        redo?.changeStore()
         directoryIsUnsynced = true
     }
 

@@ -64,7 +64,7 @@ extension Log {
     ///
     /// The caller runs the ticket on any thread, and passes it to ``endSync(_:_:)``.
     public func beginSync() throws(LogError) -> SyncTicket? {
-        guard needsSync, !ticketIsOut else { return nil }
+        guard needsSync || needsFlush, !ticketIsOut else { return nil }
         // Write the term first: its checkpoint would otherwise replace the newer one of this sync.
         if settings.commitRule == .whenWritten, !termIsDurable { try makeTermDurable() }
         var checkpoint: Checkpoint?
@@ -76,6 +76,7 @@ extension Log {
             checkpoint = try prepareCheckpoint(isClean: false)
         }
         ticketIsOut = true
+        redo?.beginTicket(upTo: active.size)
         let ticket = SyncTicket(
             stores: unsyncedStores + [active.store],
             directory: directoryIsUnsynced ? directory : nil, fileSystem: fileSystem,
@@ -107,9 +108,10 @@ extension Log {
                 if ticket.checkpoint != nil { checkpointIsDue = true }
                 return
             }
-            precondition(ticket.index >= syncedIndex, "a sync that went backwards")
-            syncedIndex = ticket.index
-            syncedOffset = ticket.offset
+            precondition(ticket.index >= flushedIndex, "a sync that went backwards")
+            flushedIndex = ticket.index
+            noteSynced(upTo: ticket.index, ticket.offset)
+            redo?.endTicket(coveringAll: flushedIndex == lastIndex ? active.size : nil)
             unsyncedStores.removeFirst(ticket.closedStoreCount)
             if let checkpoint = ticket.checkpoint {
                 termIsDurable = true
@@ -122,10 +124,13 @@ extension Log {
                     checkpointIsDue = true
                 }
             }
-            if settings.commitRule == .whenSynced {
-                highWatermark = max(highWatermark, ticket.offset)
-            }
         }
+    }
+
+    /// Notes durable entries; a ticket and a record may end in either order.
+    func noteSynced(upTo index: LogIndex, _ offset: Offset) {
+        (syncedIndex, syncedOffset) = (max(syncedIndex, index), max(syncedOffset, offset))
+        if settings.commitRule == .whenSynced { highWatermark = max(highWatermark, offset) }
     }
 
     /// Syncs everything written so far, on the calling thread.

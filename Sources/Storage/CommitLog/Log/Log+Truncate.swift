@@ -24,8 +24,11 @@ extension Log {
         }
         var hasProducers = false
         if !producers.isEmpty { hasProducers = try tailHasProducers(from: cut) }
+        let header: StoreHeader
         do throws(FileError) {
             try syncKept(cut)
+            // Otherwise a replay would bring the removed entries back.
+            header = try raiseGeneration(of: cut.segment)
         } catch {
             state = .failed(error)
             throw .failed(error)
@@ -44,8 +47,7 @@ extension Log {
         closed.removeLast(closed.count - min(cut.number, closed.count))
         forgetClosedSize()
         active = ActiveSegment(
-            store: cut.segment.store, header: cut.segment.header, size: cut.position,
-            builder: builder)
+            store: cut.segment.store, header: header, size: cut.position, builder: builder)
         nextIndex = index.next
         nextOffset = cut.offset
         regions.removeAll { $0.first > index }
@@ -190,7 +192,9 @@ extension Log {
         truncationCount += 1
         tail.truncate(after: lastIndex)
         pendingStarts.removeAll { $0.index > lastIndex }
-        syncedIndex = lastIndex
+        (syncedIndex, flushedIndex) = (lastIndex, lastIndex)
+        redo?.changeStore()
+        redo?.releaseAll()
         syncedOffset = nextOffset
         statedDurableIndex = min(statedDurableIndex, syncedIndex)
         unsyncedStores = []

@@ -84,9 +84,13 @@ public final class Log {
     /// last one.
     var undated: (since: Timestamp, end: Offset)?
 
-    /// The last entry that is known to be durable.
+    /// The last entry that is known to be durable: in its store, or in the owner's write-ahead log.
     public internal(set) var syncedIndex: LogIndex
     var syncedOffset: Offset
+    /// The last entry that is synced in its store.
+    var flushedIndex: LogIndex
+    /// The log's part in its owner's write-ahead log, if it has one.
+    var redo: LogRedo?
     /// The durable index in the last frame.
     var statedDurableIndex: LogIndex
     /// A mark was written and not synced yet.
@@ -175,6 +179,7 @@ public final class Log {
             ).run(result.checkpoint) : TermHistory()
         term = settings.commitRule == .byCaller ? termHistory.lastTerm : result.term
         syncedIndex = result.durableIndex
+        flushedIndex = result.durableIndex
         syncedOffset = result.durableOffset
         statedDurableIndex = result.durableIndex
         let needsSync = result.needsSync(settings, vouched)
@@ -219,11 +224,11 @@ public final class Log {
                 try syncNow()
             }
             highWatermark = nextOffset
-            syncedIndex = lastIndex
+            (syncedIndex, flushedIndex) = (lastIndex, lastIndex)
             syncedOffset = nextOffset
         case .byCaller:
             if state == .open, checkpointIsDue { try syncNow() }
-            syncedIndex = lastIndex
+            (syncedIndex, flushedIndex) = (lastIndex, lastIndex)
             syncedOffset = nextOffset
             highWatermark = max(highWatermark, min(logStartOffset, nextOffset))
         }
@@ -323,6 +328,7 @@ public final class Log {
         precondition(logStartOffset <= highWatermark, "log start behind the high watermark")
         precondition(highWatermark <= nextOffset, "high watermark behind the end")
         precondition(syncedIndex < nextIndex, "synced beyond the end")
+        precondition(flushedIndex <= syncedIndex, "flushed, but not durable")
         precondition(syncedOffset <= nextOffset, "synced beyond the end")
         producers.checkInvariants()
         precondition(active.baseOffset <= nextOffset, "active segment begins behind the end")

@@ -11,9 +11,9 @@ public import Records
 ///   8   4  version = 1                      56   8  previous segment's store size
 ///  12   4  flags = 0                        64   8  previous segment's max timestamp (ms)
 ///  16   8  group hash                       72   8  time of creation (ms)
-///  24   8  salt                             80  12  zero
-///  32   8  base offset                      92   4  CRC32C of 0..<92
-///  40   8  base index
+///  24   8  salt                             80   8  generation
+///  32   8  base offset                      88   4  zero
+///  40   8  base index                       92   4  CRC32C of 0..<92
 /// ```
 ///
 /// Each header states the size of the preceding store, so recovery can detect a store that is
@@ -31,6 +31,8 @@ public struct StoreHeader: Sendable, Equatable {
     public var baseIndex: LogIndex
     public var previous: Previous?
     public var created: Timestamp
+    /// Raised in place before bytes change that a write-ahead log may have recorded.
+    var generation: UInt64 = 0
 
     /// A description of the preceding segment.
     public struct Previous: Sendable, Equatable {
@@ -65,7 +67,8 @@ public struct StoreHeader: Sendable, Equatable {
         bytes.appendBigEndian(previous?.size ?? 0)
         bytes.appendBigEndian(previous?.maxTimestamp.rawValue ?? -1)
         bytes.appendBigEndian(created.rawValue)
-        bytes.append(contentsOf: [UInt8](repeating: 0, count: 12))
+        bytes.appendBigEndian(generation)
+        bytes.appendBigEndian(UInt32(0))
         bytes.appendBigEndian(CRC32C.checksum(bytes))
         return bytes
     }
@@ -112,6 +115,7 @@ public struct StoreHeader: Sendable, Equatable {
                 maxTimestamp: Timestamp(rawValue: bytes.bigEndian(at: 64)))
         }
         created = unsafe Timestamp(rawValue: bytes.bigEndian(at: 72))
+        generation = unsafe bytes.bigEndian(at: 80)
         guard group == nil || group == self.group else { throw .foreign }
         guard baseOffset.isPossible, baseIndex > .zero, baseIndex <= .max else {
             throw .implausible

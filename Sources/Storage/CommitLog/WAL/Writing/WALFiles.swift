@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import Disk
+
+/// Decides which file of a write-ahead log takes the next batch, and which are made, reused and deleted.
+///
+/// ```
+/// fill ──▶ free ──publish──▶ listed ──▶ current ──▶ closed ──released, publish──▶ free ──old──▶ delete
+/// ```
+///
+/// Invariants: batches go only to files that both slots of the manifest list, and a file is reused only
+/// after neither does. After a failure no batch is written until all records are released and the files
+/// made anew.
+struct WALFiles {
+    private struct Member {
+        let number: Int
+        let file: any File
+        var nonce: UInt64 = 0
+        /// The time of the first batch since the file was filled with zeros.
+        var usedSince: Int64?
+        /// The sequence number after its last batch, once it is closed.
+        var end: UInt64?
+    }
+
+    /// Milliseconds before another attempt after a failure; doubled with each.
+    private static let pauses: ClosedRange<Int64> = 1000...300_000
+
+    private let settings: WALSettings
+    private var nonces: SplitMix64
+    /// `nil` before the first reset, and after a failure.
+    private var manifestFile: (any File)?
+    /// The content of both slots.
+    private(set) var manifest = WALManifest()
+    /// The files of the manifest, oldest first.
+    private var live: [Member] = []
+    private var free: [Member] = []
+    /// The file that the manifest being written adds.
+    private var joining: Member?
+    /// The position of the next batch in the current file.
+    private var position = 0
+    private var (retryTime, pause): (Int64, Int64) = (.min, Self.pauses.lowerBound)
+    private var nextCheck = Int64.min
+    /// Whether to keep no more files than needed, since the disk is nearly full.
+    var isShortOfSpace = false
+
+    init(_ settings: WALSettings, seed: UInt64) {
+        self.settings = settings
+        nonces = SplitMix64(seed: seed)
+    }
+
+    /// Whether there is a manifest, and nothing has failed since.
+    var isSound: Bool { manifestFile != nil }
+    var hasRoom: Bool { current != nil }
+    /// The size of the files on the disk.
+    var byteCount: Int { (live.count + free.count) * settings.fileSize }
+
+    private var current: Int? { live.firstIndex { $0.end == nil } }
+
+    // MARK: Batches
+
+    /// The room for a batch of at least some bytes; closes a file that lacks it.
+    mutating func room(atLeast size: Int, nextSequence: UInt64) -> Int? {
+        if let current, position + size > settings.fileSize {
+            close(through: current, nextSequence)
+        }
+        return hasRoom ? min(settings.batchSizeMax, settings.fileSize - position) : nil
+    }
+
+    /// Takes the place of a batch for which there is room.
+    mutating func take(_ size: Int, at now: Int64) -> (file: any File, position: Int, nonce: UInt64)
+    {
+        guard let current else { preconditionFailure("a batch without a file") }
+        defer { position += size }
+        live[current].usedSince = live[current].usedSince ?? now
+        return (live[current].file, position, live[current].nonce)
+    }
+
+    private mutating func close(through last: Int, _ nextSequence: UInt64) {
+        for place in 0...last where live[place].end == nil {
+            live[place].end = nextSequence
+            position = 0
+        }
+    }
+
+    /// Takes no more batches in these files.
+    mutating func fail(at now: Int64, nextSequence: UInt64) {
+        if !live.isEmpty { close(through: live.count - 1, nextSequence) }
+        manifestFile = nil
+        pauseUpkeep(at: now)
+    }
+
+    private mutating func pauseUpkeep(at now: Int64) {
+        retryTime = now + pause
+        pause = min(2 * pause, Self.pauses.upperBound)
+    }
+
+    // MARK: Upkeep
+
+    /// The next step, if one is due.
+    ///
+    /// - Parameters:
+    ///   - isWanted: Whether batches are to be expected.
+    ///   - needed: The first batch that is not released.
+    mutating func nextStep(
+        at now: Int64, isWanted: Bool, needed: UInt64, nextSequence: UInt64
+    ) -> WALUpkeep.Step? {
+        guard let manifestFile else {
+            let isDue = now >= retryTime && needed == nextSequence && (isWanted || byteCount > 0)
+            return isDue ? .reset(firstSequence: nextSequence) : nil
+        }
+        let age = settings.ageMilliseconds
+        if let last = live.lastIndex(where: { now - ($0.usedSince ?? now) >= age }) {
+            close(through: last, nextSequence)
+        }
+        // A file that is nearly old would be closed while it is in use.
+        let isObsolete = { [isShortOfSpace] (member: Member) in
+            isShortOfSpace || now - (member.usedSince ?? now) >= age / 10 * 9
+        }
+        let lacksFile = isWanted && live.count { $0.end == nil } < 2
+        if lacksFile, let place = free.lastIndex(where: { isShortOfSpace || !isObsolete($0) }) {
+            joining = free.remove(at: place)
+            joining?.nonce = nonces.next()
+            joining?.end = nil
+        }
+        let released = live.prefix { $0.end.map { $0 <= needed } ?? false }
+        if joining != nil || !released.isEmpty {
+            let files = live.dropFirst(released.count) + [joining].compactMap(\.self)
+            let changed = WALManifest(
+                revision: manifest.revision + 1,
+                firstSequence: released.last?.end ?? manifest.firstSequence,
+                fileSize: settings.fileSize,
+                files: files.map { WALManifest.Entry(number: $0.number, nonce: $0.nonce) })
+            return .publish(changed, to: manifestFile)
+        }
+        if let place = free.firstIndex(where: isObsolete) {
+            return .delete(number: free.remove(at: place).number)
+        }
+        if lacksFile, !isShortOfSpace, now >= retryTime, let number = unusedNumber {
+            return .fill(number: number, size: settings.fileSize)
+        }
+        guard needed < nextSequence, now >= nextCheck else { return nil }
+        nextCheck = now + 1000
+        return .check([manifestFile] + live.map(\.file))
+    }
+
+    private var unusedNumber: Int? {
+        guard live.count + free.count < settings.fileCountMax else { return nil }
+        let used = Set((live + free).map(\.number))
+        return (0..<settings.fileCountMax).first { !used.contains($0) }
+    }
+
+    /// Takes the outcome of a step that ``nextStep(at:isWanted:needed:nextSequence:)`` has returned.
+    mutating func end(_ outcome: WALUpkeep.Outcome, at now: Int64, nextSequence: UInt64) {
+        let joined = joining.take()
+        switch (outcome.step, outcome.failure) {
+        case (.reset, nil):
+            (manifestFile, manifest) = (outcome.file, outcome.manifest ?? manifest)
+            (live, free, position) = ([], [], 0)
+        case (.fill(let number, _), nil):
+            if let file = outcome.file { free.append(Member(number: number, file: file)) }
+        case (.publish(let changed, _), nil):
+            let releasedCount = live.count + (joined == nil ? 0 : 1) - changed.files.count
+            manifest = changed
+            free += live.prefix(releasedCount)
+            live.removeFirst(releasedCount)
+            if releasedCount > 0, isSound { pause = Self.pauses.lowerBound }
+            if let joined { live.append(joined) }
+            // A batch may have failed meanwhile.
+            if !isSound, !live.isEmpty { close(through: live.count - 1, nextSequence) }
+        case (.fill, .some): pauseUpkeep(at: now)
+        case (.reset, .some), (.publish, .some), (.check, .some):
+            fail(at: now, nextSequence: nextSequence)
+        // The next use of its number removes a file that is left.
+        default: break
+        }
+    }
+}

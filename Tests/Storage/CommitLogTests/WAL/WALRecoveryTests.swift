@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Disk
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import CommitLog
+
+@Suite("The replay of a write-ahead log")
+struct WALRecoveryTests {
+    /// Five batches of one block in one file, whose records the stores have lost.
+    private struct Crashed {
+        let harness: WALHarness
+        let entries: [String: [UInt32]]
+        let path: String
+
+        init(losesStores: Bool = true) throws {
+            harness = try WALHarness.busy()
+            for number in 2..<7 { try harness.appendToAll(number) }
+            entries = try harness.entries()
+            let manifest = try #require(try harness.folder.openManifest(.read)).content
+            path = harness.folder.path(ofFile: manifest.files[0].number)
+            if losesStores {
+                try harness.loseUnflushed()
+            } else {
+                harness.crash(losingCache: false)
+            }
+        }
+
+        func damageHeader(ofBatch number: Int) {
+            harness.disk.flipBit(path, at: number * 4096 + 40)
+        }
+
+        /// Damages the record of the log `c`.
+        func damageRecord(ofBatch number: Int) throws {
+            let block = try #require(harness.disk.contents(path))[(number * 4096)...].prefix(4096)
+            harness.disk.flipBit(path, at: try #require(block.lastIndex { $0 != 0 }))
+        }
+
+        /// The numbers of entries that each log lacks; `nil` for one that does not open.
+        func missingCounts() throws -> [Int?] {
+            try WALHarness.names.map { name in
+                guard let log = try? harness.open(name) else { return nil }
+                let found = try WALHarness.entries(of: log)
+                #expect(entries[name]?.starts(with: found) == true)
+                return 7 - found.count
+            }
+        }
+    }
+
+    @Test("restores the stores without copying one, and removes the folder")
+    func inPlace() throws {
+        let crashed = try Crashed()
+        crashed.harness.disk.traceLast(1000)
+        try crashed.harness.recover()
+        #expect(try crashed.missingCounts() == [0, 0, 0])
+        #expect(!crashed.harness.disk.trace.contains { $0.contains(SegmentName.rewritten) })
+        #expect(try !crashed.harness.folder.exists)
+    }
+
+    @Test("takes a flawed last batch for a torn one, and its sound records")
+    func tornEnd() throws {
+        let (record, header) = (try Crashed(), try Crashed())
+        try record.damageRecord(ofBatch: 4)
+        header.damageHeader(ofBatch: 4)
+        for crashed in [record, header] { try crashed.harness.recover() }
+        #expect(try record.missingCounts() == [0, 0, 1])
+        #expect(try header.missingCounts() == [1, 1, 1])
+    }
+
+    @Test("keeps only the log closed whose earlier record is damaged, until the loss is accepted")
+    func damagedRecord() throws {
+        let crashed = try Crashed()
+        try crashed.damageRecord(ofBatch: 3)
+        let view = try ReplayedView(WALRecovery(crashed.harness.folder, isExpected: true))
+        #expect(Array(view.losses.keys) == ["c"])
+        for _ in 0..<2 {
+            try crashed.harness.recover()
+            #expect(try crashed.missingCounts() == [0, 0, nil])
+            crashed.harness.crash(losingCache: true)
+        }
+        try crashed.harness.recover()
+        try LogReplay.replayParked("c", in: crashed.harness.folder, acceptsLoss: true)
+        // The later record shows the gap.
+        #expect(try !crashed.harness.open("c").recovery.damages.isEmpty)
+    }
+
+    @Test(
+        "learns from the next batch which logs a damaged header concerns", arguments: [true, false])
+    func damagedHeader(losesStores: Bool) throws {
+        let crashed = try Crashed(losesStores: losesStores)
+        crashed.damageHeader(ofBatch: 2)
+        try crashed.harness.recover()
+        #expect(try crashed.missingCounts() == (losesStores ? [nil, nil, nil] : [0, 0, 0]))
+    }
+
+    enum Loss: CaseIterable { case twoHeaders, file, cutFile, manifest, bothSlots }
+
+    @Test("is refused, and changes nothing, if any log may lack records", arguments: Loss.allCases)
+    func unknownVictims(loss: Loss) throws {
+        let crashed = try Crashed()
+        let (disk, manifest) = (crashed.harness.disk, crashed.harness.folder.manifestPath)
+        switch loss {
+        case .twoHeaders: for number in 1...2 { crashed.damageHeader(ofBatch: number) }
+        case .file: try disk.remove(crashed.path)
+        case .cutFile: disk.truncate(crashed.path, to: 8192)
+        case .manifest: try disk.remove(manifest)
+        case .bothSlots: for position in [9, 4105] { disk.flipBit(manifest, at: position) }
+        }
+        let calls = disk.mutatingCalls
+        #expect(throws: WALError.self) { try crashed.harness.recover() }
+        #expect(disk.mutatingCalls == calls)
+        try crashed.harness.recover(acceptsLoss: true)
+        #expect(try !crashed.harness.folder.exists)
+    }
+
+    @Test("needs only one slot of the manifest", arguments: [9, 4105])
+    func oneSlot(position: Int) throws {
+        let crashed = try Crashed()
+        crashed.harness.disk.flipBit(crashed.harness.folder.manifestPath, at: position)
+        try crashed.harness.recover()
+        #expect(try crashed.missingCounts() == [0, 0, 0])
+    }
+
+    @Test("can be looked at without changing a file")
+    func view() throws {
+        let crashed = try Crashed()
+        let (disk, directory) = (crashed.harness.disk, crashed.harness.directory("a"))
+        let calls = disk.mutatingCalls
+        let view = try ReplayedView(WALRecovery(crashed.harness.folder, isExpected: true))
+        #expect(try LogVerifier.verify(directory: directory, on: disk).recordCount == 2)
+        #expect(try LogVerifier.verify(directory: directory, on: view).recordCount == 7)
+        #expect(view.losses.isEmpty && disk.mutatingCalls == calls)
+    }
+
+    @Test("does not take a sector of zeros as proof that the disk has it")
+    func zerosProveNothing() throws {
+        let disk = SimulatedFileSystem()
+        let file = try disk.open("/store", .create)
+        let bytes = [UInt8](repeating: 1, count: 512) + [0]
+        try file.write(bytes, at: 0)
+        #expect(!file.secure([WrittenRange(bytes, at: 0)]))
+        #expect(file.secure([WrittenRange(bytes.dropLast(), at: 0)]))
+    }
+}

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Disk
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import CommitLog
+
+@Suite("Appends to logs with a write-ahead log")
+struct WALWritingTests {
+    private func isDurable(_ harness: WALHarness) -> Bool {
+        harness.logs.values.allSatisfy { $0.syncedIndex == $0.lastIndex }
+    }
+
+    private func failSyncs(of path: String, _ trigger: FaultPlan.Trigger, in harness: WALHarness) {
+        var plan = FaultPlan()
+        (plan.sync, plan.pathPart) = (trigger, path)
+        harness.disk.faults = plan
+    }
+
+    /// Checks that all entries outlast the loss of everything that is not flushed.
+    private func expectKept(_ harness: WALHarness) throws {
+        let before = try harness.entries()
+        try harness.loseUnflushed()
+        try harness.recover()
+        for name in before.keys.sorted() {
+            #expect(try harness.open(name).recovery.damages.isEmpty)
+        }
+        #expect(try harness.entries() == before)
+    }
+
+    @Test("share one write and one sync, and outlast a power cut")
+    func oneSync() throws {
+        let harness = try WALHarness.busy()
+        for name in WALHarness.names { try harness.append(2, to: name) }
+        harness.turn()
+        guard case .batch? = harness.pending.first else { throw LogError.closed }
+        let calls = harness.disk.mutatingCalls
+        harness.run()
+        #expect(!isDurable(harness))
+        harness.end()
+        #expect(harness.disk.mutatingCalls == calls + 2)
+        #expect(isDurable(harness) && harness.logs.values.allSatisfy(\.needsFlush))
+        try expectKept(harness)
+    }
+
+    @Test("make no files while at most two logs are written")
+    func twoLogs() throws {
+        let harness = try WALHarness()
+        for name in ["a", "b"] { try harness.open(name) }
+        for number in 0..<10 { try harness.appendToAll(number) }
+        #expect(try isDurable(harness) && !harness.folder.exists)
+    }
+
+    @Test("do not bring back entries that a truncation has removed")
+    func truncation() throws {
+        let harness = try WALHarness.busy()
+        for number in 2..<5 { try harness.appendToAll(number) }
+        let log = try harness.log("a")
+        try log.truncate(after: LogIndex(3))
+        // As large as the removed ones, and synced by a ticket.
+        for number in 13..<15 { try harness.append(number, to: "a") }
+        harness.settle()
+        try expectKept(harness)
+    }
+
+    @Test("are not acknowledged by a record from before a truncation")
+    func lateRecord() throws {
+        let harness = try WALHarness.busy()
+        let log = try harness.log("a")
+        try harness.append(2, to: "a")
+        harness.turn()
+        harness.run()
+        try log.truncate(after: LogIndex(2))
+        try harness.append(12, to: "a")
+        harness.end()
+        #expect(log.syncedIndex == LogIndex(2))
+    }
+
+    @Test("wait for a ticket of earlier entries")
+    func afterBulk() throws {
+        let harness = try WALHarness.busy()
+        try harness.append(2, to: "a", size: 5000)
+        let bulk = harness.pending.removeLast()
+        try harness.appendToAll(3)
+        #expect(try harness.log("a").syncedIndex == LogIndex(2))
+        #expect(try harness.log("b").syncedIndex == LogIndex(3))
+        harness.pending.append(bulk)
+        harness.settle()
+        #expect(try isDurable(harness) && harness.log("a").needsFlush)
+        try expectKept(harness)
+    }
+
+    @Test("go on during a flush, which does not release them")
+    func duringFlush() throws {
+        let harness = try WALHarness.busy { $0.fileSize = 8192 }
+        try harness.appendToAll(2)
+        for log in harness.logs.values { harness.beginTicket(log, isFlush: true) }
+        for _ in 0..<3 { harness.run() }
+        let flushes = harness.endings
+        harness.endings = []
+        try harness.appendToAll(3)
+        #expect(isDurable(harness))
+        harness.endings = flushes
+        harness.settle()
+        #expect(harness.wal.hasRecords)
+        try expectKept(harness)
+    }
+
+    @Test(
+        "are flushed before a roll's or a close's checkpoint covers them", arguments: [true, false])
+    func rollAndClose(rolls: Bool) throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        let log = try harness.log("a")
+        let size = Int(log.size)
+        if rolls {
+            try log.roll(now: ReplicaHarness.now)
+            try harness.appendToAll(3)
+            #expect(!log.needsFlush)
+        } else {
+            try log.close()
+        }
+        let stored = try harness.disk.open(harness.store("a"), .read).bytesOnDisk(
+            at: 0, count: size)
+        #expect(stored == harness.disk.contents(harness.store("a")).map { Array($0.prefix(size)) })
+    }
+
+    @Test("are not replayed into a later store with the same name")
+    func reset() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        let log = try harness.log("a")
+        try log.reset(
+            after: LogIndex(9), term: log.term, offset: .zero, configuration: [1],
+            now: ReplicaHarness.now)
+        for number in 10..<14 { try harness.append(number, to: "a") }
+        harness.settle()
+        try expectKept(harness)
+    }
+
+    @Test("outlast a failed sync of their store, a kill and a power cut", arguments: [true, false])
+    func failedFlush(readsDirectly: Bool) throws {
+        let harness = try WALHarness.busy()
+        for number in 2..<6 { try harness.appendToAll(number, size: 600) }
+        let before = try harness.entries()
+        failSyncs(of: harness.store("a"), .onCall(1), in: harness)
+        #expect(throws: LogError.self) { try harness.log("a").sync() }
+        var plan = FaultPlan()
+        plan.readsDirectly = readsDirectly
+        harness.disk.faults = plan
+        try harness.restart(losingCache: false)
+        try harness.restart()
+        #expect(try harness.entries() == before)
+    }
+
+    @Test("see no error when the write-ahead log fails, and use it again later")
+    func failedBatch() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        failSyncs(of: "/wal/", .onCall(1), in: harness)
+        try harness.appendToAll(3)
+        #expect(isDurable(harness) && !harness.wal.hasRecords)
+        for number in 4..<30 {
+            harness.pass(100)
+            try harness.appendToAll(number)
+        }
+        #expect(harness.wal.hasRecords && isDurable(harness))
+        try expectKept(harness)
+    }
+
+    @Test("use new files after the old ones were removed")
+    func removedFiles() throws {
+        let harness = try WALHarness.busy { $0.fileSize = 512 << 10 }
+        try harness.appendToAll(2)
+        for name in try harness.disk.list("/data/wal") {
+            try harness.disk.remove("/data/wal/" + name)
+        }
+        for number in 3..<35 {
+            harness.pass(100)
+            try harness.appendToAll(number)
+        }
+        #expect(harness.failures.count == 1 && harness.wal.hasRecords)
+        try expectKept(harness)
+    }
+
+    @Test("go on while one store hangs")
+    func hangingStore() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        harness.beginTicket(try harness.log("a"), isFlush: true)
+        harness.pending = []
+        try harness.open("d")
+        for number in 3..<200 {
+            for name in ["b", "c", "d"] { try harness.append(number, to: name) }
+            harness.pass(100)
+            #expect(isDurable(harness))
+        }
+        #expect(harness.wal.figures(at: harness.now).fileBytes == harness.settings.size)
+        try expectKept(harness)
+    }
+
+    @Test("of a failed store are parked, so that the files are reused", arguments: [true, false])
+    func parking(hasRoom: Bool) throws {
+        let harness = try WALHarness.busy()
+        try harness.open("d")
+        for number in 2..<6 { try harness.appendToAll(number, size: 600) }
+        var plan = FaultPlan()
+        (plan.sync, plan.pathPart) = (.onCall(1), harness.store("a"))
+        harness.disk.faults = plan
+        #expect(throws: LogError.self) { try harness.log("a").sync() }
+        plan = FaultPlan()
+        (plan.room, plan.pathPart) = (hasRoom ? .never : .always, ".redo")
+        harness.disk.faults = plan
+        for number in 6..<700 {
+            try harness.appendToAll(number)
+            harness.pass(10)
+        }
+        let figures = harness.wal.figures(at: harness.now)
+        #expect(isDurable(harness) && figures.parkedCount == (hasRoom ? 1 : 0))
+        #expect((figures.recordedBytes > figures.directBytes) == hasRoom)
+        harness.disk.faults = FaultPlan()
+        try expectKept(harness)
+        #expect(try harness.folder.parkedFolders().isEmpty)
+    }
+
+    @Test("are flushed one after the other within the flush time, and leave the files in time")
+    func pacing() throws {
+        let harness = try WALHarness.busy { $0.fileCountMax = 64 }
+        try harness.appendToAll(123_456_789)
+        var counts: Set<Int> = []
+        for _ in 0..<200 {
+            harness.pass(100)
+            counts.insert(harness.logs.values.count(where: \.needsFlush))
+        }
+        #expect(counts == [0, 1, 2, 3] && !harness.wal.hasRecords)
+        func hasData() throws -> Bool {
+            try harness.disk.list("/data/wal").filter { $0 != "manifest" }.contains { name in
+                harness.disk.contents("/data/wal/" + name)?.contains { $0 != 0 } == true
+            }
+        }
+        #expect(try hasData())
+        harness.pass(600_000)
+        #expect(try !hasData())
+    }
+}
