@@ -26,6 +26,23 @@ extension MetricDefinition {
     public static let syncDuration = MetricDefinition(
         "cordwood_sync_duration_seconds", .histogram,
         "Time that the disk takes to make written records durable, for all partitions together.")
+    public static let syncedBytes = MetricDefinition(
+        "cordwood_synced_bytes_total", .counter,
+        """
+        Bytes appended with durability fsync, by where they were first synced: wal or segment. 0 if the \
+        write-ahead log is off.
+        """, "target")
+    public static let walSize = MetricDefinition(
+        "cordwood_wal_size_bytes", .gauge, "Size of the write-ahead log's files.")
+    public static let walUnflushed = MetricDefinition(
+        "cordwood_wal_unflushed_bytes", .gauge,
+        "Bytes of the write-ahead log since its oldest record that is not flushed to its segment.")
+    public static let walAge = MetricDefinition(
+        "cordwood_wal_oldest_record_age_seconds", .gauge, "Age of that record; normally under 20 s."
+    )
+    public static let walParked = MetricDefinition(
+        "cordwood_wal_parked_partitions", .gauge,
+        "Failed partitions whose records of the write-ahead log are kept in a file of their own.")
     public static let loginFailures = MetricDefinition(
         "cordwood_login_failures_total", .counter, "Logins with a wrong name or password.",
         "protocol")
@@ -184,6 +201,7 @@ extension MetricDefinition {
     public static let all: [MetricDefinition] =
         [
             requestDuration, requestErrors, produceDuration, produceStage, syncDuration,
+            syncedBytes, walSize, walUnflushed, walAge, walParked,
             loginFailures, accessDenied, connections, eventLoopDelay, recordsAppended,
             bytesAppended, recordsRead, bytesRead, logStartOffset, highWatermark, partitionSize,
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,

@@ -76,6 +76,16 @@ package final class ReplicaHost {
         return kept
     }
 
+    /// Whether a sync keeps one of some replicas from being removed.
+    package func isSyncing(any groups: [GroupID]) -> Bool {
+        node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
+    }
+
+    /// Whether a replica that was removed may be opened again: its records are parked.
+    package func mayReopen(_ spec: ReplicaSpec, in directory: DataDirectory) -> Bool {
+        node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
+    }
+
     /// Removes a replica; if `forgetting`, also its term and vote.
     package func remove(_ group: GroupID, forgetting: Bool) {
         // By a vote that stays, a replica that is opened again finds that its records are gone.

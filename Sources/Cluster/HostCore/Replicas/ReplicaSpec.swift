@@ -117,7 +117,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         topicSettings.map { SyncPolicy($0.durability) } ?? .always
     }
 
-    private func path(in directory: DataDirectory) -> String {
+    package func path(in directory: DataDirectory) -> String {
         switch content {
         case .partition(let folder, _): directory.path(of: folder)
         case .own(let folder, _, _): directory.path + "/" + folder
@@ -171,6 +171,11 @@ package struct ReplicaSpec: Sendable, Equatable {
         case .own(_, let hash, let log): (settings, logGroup) = (self.settings(of: log), hash)
         }
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
+        do throws(WALError) {
+            if let folder { try LogReplay.replayParked(folder.name, in: directory.wal) }
+        } catch {
+            throw Fault(error)
+        }
         if isMarked || hasCopies { settings.log.isMended = true }
         func open() throws(Fault) -> Replica {
             do throws(LogError) {

@@ -44,7 +44,8 @@ package struct DamagedStore {
             try move([HardStateJournal.name])
             let (groups, aside) = (DataDirectory.groupsName, AsideFolder.suffix)
             try move([
-                "meta", "meta" + aside, "partitions", groups, DataDirectory.arrivalsName,
+                "meta", "meta" + aside, "partitions", DataDirectory.walName, groups,
+                DataDirectory.arrivalsName,
                 "cluster.lost", "cluster.promise",
             ])
             try files.createDirectory(directory.metadata)

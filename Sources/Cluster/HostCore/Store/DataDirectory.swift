@@ -13,6 +13,7 @@ package import Faults
 /// reserve                    space that is freed when the disk is full
 /// meta/                      the metadata log, with all changes of topics
 /// hardstate                  the terms and votes of all partitions
+/// wal/                       the write-ahead log, while the server runs and after a crash
 /// arrivals                   the times at which records arrived
 /// groups/                    the log of consumer groups, created with its first record
 /// partitions/ID-NUMBER/      one log each, by topic id: names never become paths; replicas that came

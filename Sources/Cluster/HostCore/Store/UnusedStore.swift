@@ -35,7 +35,7 @@ package struct UnusedStore {
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
-                let events = try events()
+                try !directory.wal.exists, let events = try events()
             else { return false }
             var use = StoreUse(of: store, bookTopic: bookTopic)
             for event in events { use.add(event) }

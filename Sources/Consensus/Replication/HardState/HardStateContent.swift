@@ -9,12 +9,16 @@ struct HardStateContent {
     /// histories produce equal files.
     private var order: [GroupID] = []
     private var isInOrder: Set<GroupID> = []
+    var expectsWAL = false
 
     /// The latest record of each group, in the order of their first records.
     var last: [HardStateRecord] { order.compactMap { records[$0] } }
 
     mutating func note(_ record: HardStateRecord) {
-        guard !record.isHead else { return }
+        guard !record.isHead else {
+            expectsWAL = record.expectsWAL
+            return
+        }
         guard !record.isForgotten else {
             records[record.group] = nil
             return
@@ -37,7 +41,7 @@ struct HardStateContent {
         let count = UInt64(last.count) + 1
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Int(count) * HardStateRecord.size + reserve)
-        HardStateRecord.head.append(to: &bytes, number: 0, synced: count)
+        HardStateRecord.head(expectsWAL: expectsWAL).append(to: &bytes, number: 0, synced: count)
         for (number, record) in last.enumerated() {
             record.append(to: &bytes, number: UInt64(number) + 1, synced: count)
         }

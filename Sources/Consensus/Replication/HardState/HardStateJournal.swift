@@ -53,6 +53,10 @@ public final class HardStateJournal {
     private var ticketIsOut = false
     /// Whether the next sync rewrites the file, whatever its size.
     package var wantsRewrite = false
+    /// Whether the durable file says that the store's write-ahead log must have a manifest.
+    package private(set) var expectsWAL: Bool
+    /// The same for the file that is being written.
+    private var fileExpectsWAL: Bool
     /// The error that made the journal fail.
     public private(set) var failure: FileError?
 
@@ -91,6 +95,7 @@ public final class HardStateJournal {
             throw .file(error)
         }
         self.content = content
+        (expectsWAL, fileExpectsWAL) = (content.expectsWAL, content.expectsWAL)
         self.count = count
         syncedCount = count
         fileSize = UInt64(bytes.count)
@@ -101,6 +106,13 @@ public final class HardStateJournal {
         in directory: String, on fileSystem: any FileSystem
     ) throws(HardStateError) -> [HardStateRecord] {
         try read(directory + "/" + name, on: fileSystem, mayBeMissing: true).last
+    }
+
+    /// Reads ``expectsWAL`` of a store's journal without changing it.
+    package static func expectsWAL(
+        in directory: String, on fileSystem: any FileSystem
+    ) throws(HardStateError) -> Bool {
+        try read(directory + "/" + name, on: fileSystem, mayBeMissing: true).expectsWAL
     }
 
     /// Throws if the journal of a store whose votes others rely on is damaged, cut or missing.
@@ -211,6 +223,12 @@ public final class HardStateJournal {
         throw error
     }
 
+    /// Has the next sync change ``expectsWAL``; on a full disk it may not.
+    package func expectWAL(_ isExpected: Bool) {
+        content.expectsWAL = isExpected
+        if fileExpectsWAL != isExpected { wantsRewrite = true }
+    }
+
     // MARK: Syncing
 
     /// Whether the journal has unsynced records.
@@ -242,6 +260,7 @@ public final class HardStateJournal {
                 "a sync that went backwards")
             isUnnamed = false
             syncedCount = ticket.count
+            expectsWAL = fileExpectsWAL
         }
     }
 
@@ -260,6 +279,7 @@ public final class HardStateJournal {
         do throws(FileError) {
             file = try Self.write(bytes, in: directory, on: fileSystem)
             isUnnamed = true
+            fileExpectsWAL = content.expectsWAL
             count = newCount
             fileSize = UInt64(bytes.count)
             syncedCount = 0

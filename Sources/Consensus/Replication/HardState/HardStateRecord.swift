@@ -26,6 +26,9 @@ public import Records
 ///  48   8  life of the replica
 /// ```
 ///
+/// The head has version 2 while the store's write-ahead log must have a manifest. Releases that would not
+/// replay it refuse such a journal.
+///
 /// The number ties a record to its position. The disk writes a sector completely or not at all, so
 /// a power cut leaves an unsynced record complete or zero; a partial write by a killed process ends
 /// in zeros. Both lack the last byte, which marks the slot as empty. Any other invalid record is
@@ -34,6 +37,7 @@ public struct HardStateRecord: Sendable, Equatable {
     static let size = 128
     private static let magicValue: UInt32 = 0x4357_4853
     private static let versionValue: UInt8 = 1
+    private static let walVersionValue: UInt8 = 2
     private static let endValue: UInt8 = 0xc5
     private static let checksumPlace = 120
 
@@ -52,6 +56,8 @@ public struct HardStateRecord: Sendable, Equatable {
     public var isForgotten: Bool
     /// Whether this is the file's head, which only states the number of synced records.
     var isHead = false
+    /// Whether this is a head with version 2.
+    var expectsWAL = false
 
     /// Creates a record.
     public init(
@@ -67,10 +73,11 @@ public struct HardStateRecord: Sendable, Equatable {
     }
 
     /// The first record of a file.
-    static var head: HardStateRecord {
+    static func head(expectsWAL: Bool) -> HardStateRecord {
         var head = HardStateRecord(
             group: GroupID(high: 0, low: 0, partition: 0), life: 0, state: HardState())
         head.isHead = true
+        head.expectsWAL = expectsWAL
         return head
     }
 
@@ -82,7 +89,7 @@ public struct HardStateRecord: Sendable, Equatable {
     func append(to bytes: inout [UInt8], number: UInt64, synced: UInt64) {
         let start = bytes.count
         bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(Self.versionValue)
+        bytes.appendBigEndian(expectsWAL ? Self.walVersionValue : Self.versionValue)
         bytes.appendBigEndian(flags)
         bytes.appendBigEndian(UInt16(0))
         bytes.appendBigEndian(group.partition)
@@ -127,7 +134,9 @@ public struct HardStateRecord: Sendable, Equatable {
                 unsafe raw.bigEndian(at: checksumPlace, as: UInt32.self) == sum
             else { return unsafe raw[size - 1] == 0 ? .empty : .damaged }
             let version: UInt8 = unsafe raw.bigEndian(at: 4)
-            guard version == versionValue else { return .unsupported(version: Int(version)) }
+            guard version == versionValue || version == walVersionValue && number == 0 else {
+                return .unsupported(version: Int(version))
+            }
             guard unsafe raw.bigEndian(at: 32, as: UInt64.self) == number else { return .damaged }
             let record = unsafe HardStateRecord(reading: raw)
             return unsafe .record(record, synced: raw.bigEndian(at: 40))
@@ -153,5 +162,6 @@ public struct HardStateRecord: Sendable, Equatable {
                 end: Offset(raw.bigEndian(at: 96, as: Int64.self))),
             isForgotten: flags & 2 != 0)
         isHead = flags & 4 != 0
+        expectsWAL = unsafe raw[4] == Self.walVersionValue
     }
 }

@@ -10,11 +10,13 @@ extension ReplicaNode {
     public var isSyncing: Bool { scheduler.isBusy }
 
     /// Whether no sync is under way or wanted.
-    public var isSynced: Bool { !scheduler.isBusy && !scheduler.hasWork }
+    public var isSynced: Bool { !scheduler.isBusy && !scheduler.hasWork && wal?.isIdle != false }
 
     /// Wants a sync of everything that is written, whatever the logs' policies are.
     public func syncAll() {
-        for replica in sortedReplicas where replica.needsSync { schedule(replica) }
+        for replica in sortedReplicas where replica.needsSync || replica.log.needsFlush {
+            schedule(replica)
+        }
     }
 
     // MARK: Scheduling
@@ -22,7 +24,10 @@ extension ReplicaNode {
     /// Schedules a sync for a replica that may have written, as its policy asks for.
     func noteWritten(_ replica: Replica) {
         switch replica.syncing {
-        case .always: if replica.log.needsSync { schedule(replica) }
+        case .always:
+            guard replica.log.needsSync, wal?.log.offer(replica.log, at: now.milliseconds) != true
+            else { return }
+            schedule(replica)
         case .never: if replica.log.needsBackgroundSync { schedule(replica) }
         case .interval:
             guard replica.log.needsSync, !replica.isTimed, !replica.isSyncing else { return }
@@ -66,7 +71,10 @@ extension ReplicaNode {
                 }
             }
             guard parts.isEmpty else {
-                return outputs.append(.sync(SyncRound(parts: parts, isWide: round.isWide)))
+                // The whole file system would include the stores that the write-ahead log flushes slowly.
+                let isWide =
+                    round.isWide && wal.map { !$0.log.hasRecords || $0.log.isClosing } != false
+                return outputs.append(.sync(SyncRound(parts: parts, isWide: isWide)))
             }
         }
     }
@@ -76,20 +84,24 @@ extension ReplicaNode {
         switch target {
         case .journal: return beginJournalSync().map { .journal($0) }
         case .log(let group):
-            guard let replica = replicas[group] else { return nil }
-            do throws(LogError) {
-                guard let ticket = try replica.beginSync() else { return nil }
-                replica.isSyncing = true
-                return .log(group, ticket)
-            } catch {
-                if case .diskFull = error {
-                    outputs.append(.event(replica, .diskFull(error)))
-                    stalled.append(replica)
-                } else {
-                    call(replica) { $0.tellFailure(into: &$1) }
-                }
-                return nil
+            return replicas[group].flatMap(beginSync).map { .log(group, $0) }
+        }
+    }
+
+    /// Begins the sync of a log; `nil` if it is clean, being synced, or cannot begin.
+    func beginSync(of replica: Replica) -> SyncTicket? {
+        do throws(LogError) {
+            guard let ticket = try replica.beginSync() else { return nil }
+            replica.isSyncing = true
+            return ticket
+        } catch {
+            if case .diskFull = error {
+                outputs.append(.event(replica, .diskFull(error)))
+                if !stalled.contains(where: { $0 === replica }) { stalled.append(replica) }
+            } else {
+                call(replica) { $0.tellFailure(into: &$1) }
             }
+            return nil
         }
     }
 
@@ -105,19 +117,21 @@ extension ReplicaNode {
                 endJournalSync(ticket, result)
             case .log(let group, let ticket):
                 scheduler.end(.log(group))
-                // The replica may have been removed, or another one have taken its place.
-                guard let replica = replicas[group], replica.isSyncing else { continue }
-                replica.isSyncing = false
-                replica.lastSync = now.milliseconds
-                call(replica) { $0.endSync(ticket, result, into: &$1) }
-                noteProgress(of: replica)
-                noteChanged(replica)
-                if let removal = replica.log.takeRemoval() {
-                    outputs.append(.remove(replica, removal))
-                }
-                noteWritten(replica)
+                endSync(ticket, of: group, result)
             }
         }
+    }
+
+    func endSync(_ ticket: SyncTicket, of group: GroupID, _ result: Result<Void, FileError>) {
+        // The replica may have been removed, or another one have taken its place.
+        guard let replica = replicas[group], replica.isSyncing else { return }
+        replica.isSyncing = false
+        replica.lastSync = now.milliseconds
+        call(replica) { $0.endSync(ticket, result, into: &$1) }
+        noteProgress(of: replica)
+        noteChanged(replica)
+        if let removal = replica.log.takeRemoval() { outputs.append(.remove(replica, removal)) }
+        noteWritten(replica)
     }
 
     // MARK: The journal

@@ -20,6 +20,9 @@ extension ReplicaNode {
         if let delay = copies.delay(at: now.milliseconds) {
             next = min(next, now.milliseconds + delay)
         }
+        if let wal, let flush = wal.log.flushTime(at: now.milliseconds, running: wal.flushCount) {
+            next = min(next, flush)
+        }
         // The end of a round comes as a call.
         if !scheduler.isBusy, let sync = nextTimedSync { next = min(next, sync) }
         return max(0, next - now.milliseconds)

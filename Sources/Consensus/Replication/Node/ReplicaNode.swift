@@ -133,6 +133,7 @@ public final class ReplicaNode {
     var changed: [Replica] = []
 
     var scheduler = SyncScheduler()
+    var wal: NodeWAL?
     /// Replicas whose next sync waits for its interval.
     var timed: [Replica] = []
     /// Replicas whose sync could not begin, because the disk was full; the next tick retries.
@@ -191,6 +192,7 @@ public final class ReplicaNode {
         replicas[replica.group] = replica
         sorted = nil
         replica.owner = owner
+        attachToWAL(replica)
         awake.append(replica)
         noteMembers(replica.raft.configuration, of: replica)
         noteChanged(replica)
@@ -227,6 +229,7 @@ public final class ReplicaNode {
         unsaved.removeAll { $0.replica === replica }
         beingSaved.removeAll { $0.replica === replica }
         scheduler.remove(.log(group))
+        detachFromWAL(replica)
         replica.waiting = []
         replica.owner = nil
         if forgetting {
@@ -268,6 +271,7 @@ public final class ReplicaNode {
         vouchIfDue()
         flush()
         while let read = copies.next(at: now.milliseconds) { outputs.append(.read(read)) }
+        beginWALWork()
         beginRound()
         // A sync that cannot begin may end a replica, so this comes last.
         for replica in changed {

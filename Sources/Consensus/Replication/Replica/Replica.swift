@@ -70,6 +70,8 @@ public final class Replica {
     var epoch: UInt64 = 0
     /// The epoch at the start of the running sync.
     var syncEpoch: UInt64 = 0
+    /// The epoch at the start of the running record of the write-ahead log.
+    var recordEpoch: UInt64 = 0
     /// A reusable buffer for the core's effects.
     var effects: [Effect] = []
     /// Inputs to pass to the core before any other.
@@ -347,6 +349,7 @@ public final class Replica {
     func setSyncing(_ syncing: SyncPolicy, into outputs: inout [ReplicaOutput]) {
         self.syncing = syncing
         raft.settings.isRelaxed = isRelaxed
+        log.usesRecords = !isRelaxed
         if isRelaxed { tellWritten(into: &outputs) }
     }
 
@@ -390,5 +393,11 @@ public final class Replica {
             step(
                 .entriesStored(through: log.syncedIndex, epoch: syncEpoch), into: &outputs)
         }
+    }
+
+    /// Informs the core that a record of the write-ahead log is durable.
+    func endRecord(into outputs: inout [ReplicaOutput]) {
+        guard log.failure == nil, !isRelaxed else { return }
+        step(.entriesStored(through: log.syncedIndex, epoch: recordEpoch), into: &outputs)
     }
 }

@@ -182,6 +182,8 @@ public struct DiskSettings: Sendable, Equatable {
     public var criticalBytes = 256 << 20
     /// Size of the reserve file, which is deleted when the disk is full.
     public var reserveBytes = 16 << 20
+    /// The most bytes of the write-ahead log's files; 0 turns it off.
+    public var walBytes = 256 << 20
     /// Bytes of segments that the scrubber reads per second; 0 turns it off.
     public var scrubBytes = 4 << 20
     /// Whether a read checks each batch against its checksum.
@@ -254,6 +256,7 @@ extension Settings {
         broker.diskReserveBytes = UInt64(disk.reserveBytes)
         broker.messageBytesLimit = limits.recordBytes
         broker.queueBytesMax = limits.queueBytes
+        broker.walBytes = disk.walBytes
         broker.scrubBytesPerSecond = UInt64(disk.scrubBytes)
         broker.groups.sessionTimeoutMin = kafka.groupSessionMin
         broker.groups.sessionTimeoutMax = kafka.groupSessionMax

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import ClusterCore
 internal import Logging
 internal import Telemetry
@@ -186,6 +187,14 @@ enum SettingsTable {
         .toggle(
             "disk.verify_reads", \.disk.verifiesReads,
             about: "Whether each batch that is read is checked against its checksum."),
+        SettingDefinition(
+            "wal.size", \.disk.walBytes, range: "size, 4MiB to 1GiB, or 0",
+            about: """
+                The maximum size of the write-ahead log, in which small appends to many partitions \
+                share one sync; 0 syncs each partition individually.
+                """,
+            render: SettingText.text(bytes:),
+            parse: { SettingText.bytes($0).flatMap { BrokerSettings.isWALSize($0) ? $0 : nil } }),
     ]
 
     private static let logs: [SettingDefinition] = [

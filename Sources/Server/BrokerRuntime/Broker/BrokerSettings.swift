@@ -2,6 +2,7 @@
 
 public import AccessCore
 public import ClusterCore
+internal import CommitLog
 internal import ControlCore
 public import GroupCore
 internal import HostCore
@@ -26,6 +27,8 @@ public struct BrokerSettings: Sendable, Equatable {
     public var diskCriticalBytes: UInt64 = 256 << 20
     /// Size of the reserve file, which is deleted when the disk is full.
     public var diskReserveBytes: UInt64 = 16 << 20
+    /// The most bytes of the write-ahead log's files: 4 MiB to 1 GiB, or 0 to turn it off.
+    public var walBytes: Int = 256 << 20
     /// Bytes that may wait in one partition's queue.
     public var queueBytesMax: Int = 32 << 20
     /// Whether a read checks each batch against its checksum.
@@ -61,6 +64,9 @@ public struct BrokerSettings: Sendable, Equatable {
     /// The default settings.
     public init() {}
 
+    /// Whether a number is a valid ``walBytes``.
+    package static func isWALSize(_ size: Int) -> Bool { WALSettings.isValid(size: size) }
+
     /// The topic defaults that this server is configured with.
     var configuredDefaults: TopicDefaults {
         TopicDefaults(topicDefaults, partitionCount: partitionCountDefault)
@@ -84,6 +90,7 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.diskLowBytes = diskLowBytes
         settings.diskCriticalBytes = diskCriticalBytes
         settings.diskReserveBytes = diskReserveBytes
+        settings.walBytes = walBytes
         settings.queueBytesMax = queueBytesMax
         settings.verifyReads = verifyReads
         settings.scrubBytesPerSecond = scrubBytesPerSecond

@@ -117,6 +117,13 @@ extension Broker {
             case .critical: 2
             }
         page.add(.diskState, state)
+        let wal = replicas.disk.walFigures
+        page.add(.syncedBytes, Double(wal.recordedBytes), ["wal"])
+        page.add(.syncedBytes, Double(wal.directBytes), ["segment"])
+        page.add(.walSize, Double(wal.fileBytes))
+        page.add(.walUnflushed, Double(wal.usedBytes))
+        page.add(.walAge, Double(wal.oldestMilliseconds) / 1000)
+        page.add(.walParked, Double(wal.parkedCount))
         do throws(Fault) {
             let space = try await space()
             page.add(.diskFree, Double(space.free))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import CommitLog
 package import Faults
 package import HostCore
 package import Meters
@@ -26,6 +27,7 @@ package final class DiskContext: Sendable {
     /// Takes the events of the disk and of all partitions, on any thread.
     let observe: @Sendable (StorageEvent) -> Void
     private let refusals = Mutex(Refusals())
+    private let figures = Mutex(WALFigures())
     private let hasRetired = Atomic(false)
     private let sharedState = SharedDiskState()
     /// Locked during I/O, so only by threads that may block.
@@ -58,6 +60,12 @@ package final class DiskContext: Sendable {
     func close() {
         readers.close()
         syncers.close()
+    }
+
+    /// The state of the write-ahead log, at most a second ago.
+    package internal(set) var walFigures: WALFigures {
+        get { figures.withLock { $0 } }
+        set { figures.withLock { $0 = newValue } }
     }
 
     // MARK: Free space

@@ -20,7 +20,8 @@ extension StorageEvent {
             .repair(_, .rebuildNeeded), .asideNotRemoved, .lossNotMarked, .journalRewritten:
             .error
         case .repair(_, .keepsFailing): .critical
-        case .repair: .notice
+        case .repair, .walReplayed: .notice
+        case .walFailed, .walNotRemoved: .warning
         case .replica, .arrivalsNotRead, .arrivalsNotSaved: .debug
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
@@ -53,6 +54,10 @@ extension StorageEvent {
             "the journal of votes is damaged; it is put aside, and a new one is begun"
         case .journalFailed:
             "the journal of votes failed; no partition takes records until a restart"
+        case .walReplayed: "replayed the write-ahead log"
+        case .walFailed:
+            "write-ahead log I/O failed; partitions are synced individually if necessary"
+        case .walNotRemoved: "cannot remove the write-ahead log; the next start replays it"
         case .tornTailCut: "cut a torn tail that was never acknowledged under durability fsync"
         case .strayFile: "a stray file"
         case .checkpointLost: "the checkpoint was lost; all of the log was scanned"
@@ -103,6 +108,9 @@ extension StorageEvent {
             ["data_dir": "\(path)", "err_code": "\(fault.code.text)"]
         case .journalDamaged(let error, let path):
             ["error": "\(error)", "aside": "\(path)", "err_code": "\(ErrorCode.dataLoss.text)"]
+        case .walReplayed(let count): ["records": "\(count)"]
+        case .walFailed(let error): ["error": "\(error)"]
+        case .walNotRemoved(let error): ["error": "\(error)"]
         case .journalRewritten(let error): ["error": "\(error)"]
         case .journalFailed(let error):
             ["error": "\(error)", "err_code": "\(ErrorCode.storageFailed.text)"]

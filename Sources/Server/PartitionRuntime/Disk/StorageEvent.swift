@@ -37,6 +37,13 @@ enum StorageEvent: Sendable {
     case journalRewritten(HardStateError)
     case journalFailed(FileError)
 
+    // MARK: The write-ahead log
+
+    case walReplayed(recordCount: Int)
+    /// No partition fails with it.
+    case walFailed(WALError)
+    case walNotRemoved(FileError)
+
     // MARK: Opening and closing logs
 
     case tornTailCut(Partition, bytes: UInt64)

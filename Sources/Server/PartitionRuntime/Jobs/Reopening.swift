@@ -87,6 +87,7 @@ extension LogThread {
         let now = disk.clock.monotonic()
         let due = revivals.filter { group, revival in
             !revival.isUnderWay && revival.next <= now && !jobs.changeFiles(of: group)
+                && host.mayReopen(revival.spec, in: disk.directory)
         }
         for (group, revival) in due.sorted(by: { $0.key < $1.key }) {
             guard jobs.hasRoom(for: .reopening) else { return }

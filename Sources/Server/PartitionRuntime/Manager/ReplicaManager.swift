@@ -22,7 +22,7 @@ package final class ReplicaManager: Sendable {
     private let arrivals: ArrivalStore
     private let isClosed = Atomic(false)
 
-    /// Opens the journal of votes and measures the disk; blocks.
+    /// Opens the journal of votes, measures the disk and replays the write-ahead log; blocks.
     ///
     /// The replicas neither vote, acknowledge nor lead before ``release()``.
     ///
@@ -46,9 +46,14 @@ package final class ReplicaManager: Sendable {
         var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
         nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
         nodeSettings.copyBytesPerSecond = settings.copyBytesPerSecond
-        let host = ReplicaHost(
-            ReplicaNode(nodeSettings, journal: journal, now: clock.time),
-            leaderPause: settings.leaderPauseMilliseconds)
+        let node = ReplicaNode(nodeSettings, journal: journal, now: clock.time)
+        do throws(Fault) {
+            try WALRunner.open(for: node, size: settings.walBytes, on: disk)
+        } catch {
+            disk.close()
+            throw error
+        }
+        let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
         let shard = LogShard(on: disk, hooks: hooks, hasPeers: hasPeers, records: journal.records)
         shards = [shard]
         shard.start(

@@ -8,6 +8,8 @@ package struct StorageSettings: Sendable, Equatable {
     package var diskCriticalBytes: UInt64 = 256 << 20
     /// Size of the reserve file, which is deleted when the disk is full.
     package var diskReserveBytes: UInt64 = 16 << 20
+    /// The most bytes of the write-ahead log's files; 0 turns it off.
+    package var walBytes = 256 << 20
     /// Bytes that may wait in one partition's queue.
     package var queueBytesMax: Int = 32 << 20
     /// Whether a read checks each batch against its checksum.

@@ -71,7 +71,7 @@ package final class ChangeQueue: Sendable {
 
 /// The queues that are told of one partition's changes.
 struct Subscribers {
-    private var entries: [(queue: ChangeQueue, slot: Int)] = []
+    private(set) var entries: [(queue: ChangeQueue, slot: Int)] = []
     /// The count at which closed queues are dropped.
     private var countMax = 8
     /// The number of changes so far.

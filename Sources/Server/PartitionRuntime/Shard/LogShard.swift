@@ -16,7 +16,8 @@ internal import Threading
 /// ```
 ///
 /// The log thread keeps writing during a round; the next round syncs those writes. So the disk sets
-/// the pace, and each sync covers all appends that came during the one before.
+/// the pace, and each sync covers all appends that came during the one before. Small appends to many logs
+/// are synced in the same way, as batches of the ``CommitLog/WriteAheadLog``.
 final class LogShard: Sendable {
     let disk: DiskContext
     let hooks: ReplicaHooks

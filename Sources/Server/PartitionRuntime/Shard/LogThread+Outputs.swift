@@ -12,6 +12,7 @@ extension LogThread {
     /// Ends a turn of the node and performs its outputs.
     mutating func endTurn() {
         let outputs = host.endTurn()
+        wal.startWork()
         // The control plane knows a leader before the callers that wait for one are woken.
         report(host.takeReports())
         for output in outputs { perform(output) }

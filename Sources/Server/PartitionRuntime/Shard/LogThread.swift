@@ -22,6 +22,8 @@ struct LogThread {
         case ready(Partition)
         /// A sync round is over.
         case synced(SyncRound, [Result<Void, FileError>])
+        /// Boxed, since a ticket is large.
+        indirect case walWorkEnded(WALWork.Outcome)
         /// Entries for a follower were read.
         case read(EntryRead, [LogEntry])
         /// A message from another node.
@@ -72,6 +74,7 @@ struct LogThread {
     /// The replicas, and the loop that runs them.
     let node: ReplicaNode
     var jobs: BackgroundJobs
+    var wal: WALRunner
     var scrubber: Scrubber
     /// Partitions whose log is to be opened again.
     var revivals: [GroupID: Revival] = [:]
@@ -101,6 +104,7 @@ struct LogThread {
         disk = shard.disk
         node = host.node
         jobs = BackgroundJobs(on: disk, thenTelling: shard.queue)
+        wal = WALRunner(of: host.node, on: shard)
         scrubber = Scrubber(bytesPerSecond: settings.scrubBytesPerSecond)
         nextArrivalsSave = disk.clock.monotonic() + ArrivalStore.pause
     }
@@ -123,6 +127,7 @@ struct LogThread {
             checkDisk()
             performRepairs()
         }
+        wal.close()
         let handovers = logs.map(Handover.init)
         for handover in handovers { host.remove(handover.log.partition.group, forgetting: false) }
         report(host.takeReports())
@@ -166,6 +171,9 @@ struct LogThread {
         case .synced(let round, let results):
             endWatch(of: round)
             node.endSync(round, results)
+            carryOutBacklog()
+        case .walWorkEnded(let outcome):
+            wal.end(outcome)
             carryOutBacklog()
         case .read(let read, let entries): node.endRead(read, entries)
         case .peer(var message, let whenProcessed):
@@ -246,6 +254,7 @@ struct LogThread {
         guard now >= nextDiskCheck else { return }
         nextDiskCheck = now + 1000
         disk.checkSpace()
+        wal.look()
         watchClock()
         let active = host.tend().compactMap(\.partitionReplica)
         for log in active { noteReaders(of: log) }
@@ -341,7 +350,7 @@ extension LogThread {
         while let order = backlog.first {
             switch order {
             case .release(let partitions, _):
-                guard !node.isSyncing,
+                guard !host.isSyncing(any: partitions.map(\.group)),
                     !partitions.contains(where: { jobs.changeFiles(of: $0.group) }),
                     host.mayDiscard()
                 else { return }
@@ -407,6 +416,7 @@ extension LogThread {
     private mutating func finish() {
         guard phase == .running else { return }
         phase = .finishing
+        node.writeAheadLog?.isClosing = true
         for log in logs {
             log.partition.refuseAppends(.stopping)
             if disk.isRetired { log.refuseWaiting(.stopping) }

@@ -129,7 +129,9 @@ struct NearbyReplicasTests {
                 var request = Self.fetch(Logs.new, rack: "", wait: .max)
                 request.topics[0].topicId = KafkaUUID(id)
                 let correlation = try await session.send(.fetch, 16, request)
-                while partition.published.withLock({ $0.waiters.isEmpty }) { await Task.yield() }
+                while partition.published.withLock({ $0.subscribers.entries.isEmpty }) {
+                    await Task.yield()
+                }
                 HalfCluster.noteLeader(2, of: id, Logs.new, on: broker)
                 partition.setFollowing(true)
                 let response: FetchResponse = try await session.answer(.fetch, 16, correlation)

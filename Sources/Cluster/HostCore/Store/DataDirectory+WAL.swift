@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+package import Disk
+package import Faults
+package import Replication
+
+// The write-ahead log, and its replay.
+
+extension WALFolder {
+    /// The write-ahead log of a data directory.
+    package init(inDataDirectory path: String, on fileSystem: any FileSystem) {
+        self.init(
+            path + "/" + DataDirectory.walName, forLogsIn: path + "/partitions", on: fileSystem)
+    }
+
+    /// Writes all records to their stores or parks them, and retires the log; blocks.
+    ///
+    /// - Parameters:
+    ///   - acceptsLoss: Whether to give up damaged records.
+    ///   - runAll: Runs the replays, in parallel if it can.
+    /// - Returns: The number of records, and the folders of the parked logs.
+    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records of unknown logs may be lost; nothing is
+    ///   changed then.
+    @discardableResult
+    package func recover(
+        expectedBy journal: HardStateJournal, acceptsLoss: Bool = false,
+        runAll: ([LogReplay]) -> [Result<Void, WALError>]
+    ) throws(Fault) -> (recordCount: Int, parked: [String]) {
+        do throws(WALError) {
+            let recovery = try WALRecovery(self, isExpected: journal.expectsWAL)
+            if let loss = recovery.loss, !acceptsLoss { throw loss }
+            for result in runAll(recovery.replays) { try result.get() }
+            do throws(FileError) {
+                return (recovery.recordCount, try journal.retire(self))
+            } catch {
+                throw .file(error)
+            }
+        } catch {
+            throw Fault(error)
+        }
+    }
+}
+
+extension DataDirectory {
+    package static let walName = "wal"
+
+    package var wal: WALFolder { WALFolder(inDataDirectory: path, on: fileSystem) }
+}
+
+extension Fault {
+    package init(_ error: WALError) {
+        switch error {
+        case .file(let error): self.init(error)
+        case .unsupportedFormat: self.init(.unsupportedFormat, "\(error)")
+        case .damaged:
+            self.init(
+                .dataLoss, "the write-ahead log is damaged: \(error)",
+                hint: "Without other replicas, restore from a backup or accept the loss: "
+                    + "cordwood debug repair DIR")
+        }
+    }
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import Meters
+internal import Replication
+internal import Threading
+
+/// Runs the I/O of a node's write-ahead log on threads, and reports on it.
+///
+/// Owned by the log thread.
+struct WALRunner {
+    private let disk: DiskContext
+    private let node: ReplicaNode
+    private let queue: BlockingQueue<LogThread.Command>
+    /// The threads for batches and for upkeep, started at their first use.
+    private var threads: (writer: JobPool, keeper: JobPool)?
+    private var batchBegan = Moment.now
+    /// A failure that repeats is reported once.
+    private var lastFailure: WALError?
+
+    init(of node: ReplicaNode, on shard: LogShard) {
+        self.node = node
+        disk = shard.disk
+        queue = shard.queue
+    }
+
+    /// Replays the write-ahead log that a crash has left, and gives a node a new one; blocks.
+    ///
+    /// - Parameter size: The most bytes of its files; 0 for no log.
+    static func open(for node: ReplicaNode, size: Int, on disk: DiskContext) throws(Fault) {
+        guard WALSettings.isValid(size: size) else {
+            throw Fault(
+                .invalidArgument, "a write-ahead log has 4 MiB to 1 GiB, or 0, not \(size) bytes")
+        }
+        let folder = disk.directory.wal
+        func recover() throws(Fault) -> (recordCount: Int, parked: [String]) {
+            try folder.recover(expectedBy: node.journal) { replays in
+                disk.syncers.map(replays.count) { replays[$0].run() }
+            }
+        }
+        let found: (recordCount: Int, parked: [String])
+        do throws(Fault) {
+            found = try recover()
+        } catch  where error.code == .diskFull {
+            // This gives up the reserve.
+            disk.noteFull()
+            found = try recover()
+        }
+        if found.recordCount > 0 { disk.observe(.walReplayed(recordCount: found.recordCount)) }
+        guard size > 0 else { return }
+        node.use(
+            WriteAheadLog(
+                in: folder, settings: WALSettings(size: size), parked: found.parked,
+                seed: UInt64.random(in: .min ... .max)))
+    }
+
+    /// Starts the work that the node's turn has begun.
+    mutating func startWork() {
+        for work in node.takeWALWork() {
+            let threads = threads ?? (JobPool(threadCount: 1), JobPool(threadCount: 1))
+            self.threads = threads
+            let pool: JobPool
+            switch work {
+            case .batch:
+                (pool, batchBegan) = (threads.writer, .now)
+                for replica in node.recordingReplicas {
+                    replica.partitionReplica?.watch.beginSync()
+                }
+            case .flush: pool = disk.syncers
+            case .upkeep: pool = threads.keeper
+            }
+            pool.submit { [queue] in queue.push(.walWorkEnded(work.run())) }
+        }
+    }
+
+    mutating func end(_ outcome: WALWork.Outcome) {
+        if case .batch(.success) = outcome {
+            let now = Moment.now
+            disk.meters.syncs.record(nanoseconds: now - batchBegan)
+            for replica in node.recordingReplicas {
+                replica.partitionReplica?.watch.endSync(at: now)
+            }
+            lastFailure = nil
+        }
+        guard let failure = node.end(outcome), failure != lastFailure else { return }
+        lastFailure = failure
+        disk.observe(.walFailed(failure))
+    }
+
+    /// Tells the log of the disk's state, and publishes its figures; called once a second.
+    func look() {
+        guard let log = node.writeAheadLog else { return }
+        log.isShortOfSpace = disk.state != .ok
+        // Its paths may lead into another directory by now.
+        if disk.loss != nil { log.isClosing = true }
+        disk.walFigures = log.figures(at: node.now.milliseconds)
+    }
+
+    /// Removes the log of a node that has synced all, and ends the threads.
+    func close() {
+        do throws(FileError) {
+            if disk.loss == nil { try node.closeWAL() }
+        } catch {
+            disk.observe(.walNotRemoved(error))
+        }
+        threads?.writer.close()
+        threads?.keeper.close()
+    }
+}
