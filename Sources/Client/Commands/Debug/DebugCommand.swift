@@ -3,6 +3,7 @@
 internal import ArgumentParser
 internal import Bytes
 internal import CommitLog
+internal import Disk
 internal import Faults
 internal import PosixDisk
 
@@ -16,6 +17,7 @@ struct DebugCommand: ParsableCommand {
             "cordwood debug dump-segment DIR/00000000000000000000.store"),
         subcommands: [
             DebugDumpCommand.self, DebugVerifyCommand.self, DebugRepairCommand.self,
+            DebugReplayCommand.self,
             DebugGossipCommand.self,
         ])
 }
@@ -43,13 +45,14 @@ struct DebugVerifyCommand: Verb {
         let logs = try LogDirectories(directory, on: disk)
         let began = ContinuousClock.now
         let calls = BlockingCalls(label: "verify")
+        let wal = try await calls.run { [wal = logs.wal] in try wal?.inspect() }
         var reports: [LogVerifier.Report] = []
         for path in logs.paths {
             let (console, vouched) = (session.console, logs.vouched(of: path))
             reports.append(
                 try await calls.run {
                     try LogVerifier.verify(
-                        directory: path, on: disk, vouched: vouched
+                        directory: path, on: wal?.view ?? disk, vouched: vouched
                     ) { read, total in
                         console.show(
                             ProgressLine(
@@ -63,13 +66,18 @@ struct DebugVerifyCommand: Verb {
         let listing = Listing(
             reports.map { Self.fields($0, name: logs.names.name(of: $0.directory)) })
         try await session.output.write(listing.text(as: output.format))
-        try Self.judge(reports, isInCluster: logs.isInCluster, session)
+        try Self.judge(reports, wal?.losses ?? [], isInCluster: logs.isInCluster, session)
     }
 
     private static func judge(
-        _ reports: [LogVerifier.Report], isInCluster: Bool, _ session: Session
+        _ reports: [LogVerifier.Report], _ losses: [WALError], isInCluster: Bool, _ session: Session
     ) throws {
         for damage in reports.flatMap(\.damages) { session.console.say("damaged: \(damage)") }
+        for loss in losses { session.console.say("damaged: \(loss)") }
+        let hint =
+            isInCluster
+            ? DebugRepairCommand.adviceForReplicas
+            : "Restore from a backup, or accept the loss: cordwood debug repair DIR"
         let damaged = reports.filter { !$0.isSound }
         guard damaged.isEmpty else {
             let lost = reports.flatMap(\.damages).reduce(0) { $0 + $1.offsets.count }
@@ -77,9 +85,10 @@ struct DebugVerifyCommand: Verb {
                 .dataLoss,
                 "\(HumanText.noun(damaged.count, "log")) of \(reports.count) \(damaged.count == 1 ? "is" : "are") damaged, "
                     + "\(HumanText.noun(lost, "record")) cannot be read",
-                hint: isInCluster
-                    ? DebugRepairCommand.adviceForReplicas
-                    : "Restore from a backup, or accept the loss: cordwood debug repair DIR")
+                hint: hint)
+        }
+        guard losses.isEmpty else {
+            throw Fault(.dataLoss, "the write-ahead log is damaged", hint: hint)
         }
         let records = reports.reduce(0) { $0 + $1.recordCount }
         session.console.say(
@@ -159,23 +168,26 @@ struct DebugRepairCommand: Verb {
         let calls = BlockingCalls(label: "repair")
         // A call may end a moment after its result is there, and must not hold the lock that long.
         let all = logs.paths.map { (path: $0, vouched: logs.vouched(of: $0)) }
-        let damaged = try await calls.run {
-            try all.filter { log in
-                !(try LogVerifier.verify(directory: log.path, on: disk, vouched: log.vouched)
-                    .isSound)
+        func findDamaged(on files: any FileSystem) async throws -> [(String, DurableExtent)] {
+            try await calls.run {
+                try all.filter { log in
+                    !(try LogVerifier.verify(directory: log.path, on: files, vouched: log.vouched)
+                        .isSound)
+                }
             }
         }
-        if damaged.isEmpty { session.console.say("nothing is damaged") }
-        if !damaged.isEmpty, logs.isInCluster {
-            session.console.say(
-                "warning: this server belongs to a cluster, and a repair discards records that "
-                    + "other replicas may still have. \(Self.adviceForReplicas)")
+        let wal = logs.wal
+        let inspection = try await calls.run { try wal?.inspect() }
+        var damaged = try await findDamaged(on: inspection?.view ?? disk)
+        let losses = inspection?.losses ?? []
+        if damaged.isEmpty, losses.isEmpty {
+            session.console.say("nothing is damaged")
+        } else {
+            try await confirm(damagedCount: damaged.count, losses, logs.isInCluster, session)
         }
-        if !damaged.isEmpty, !yes {
-            try await Confirmation.ask(
-                "This gives up what is damaged in \(HumanText.noun(damaged.count, "log")).",
-                name: "repair", repeated: "cordwood debug repair \(directory) --yes", session)
-        }
+        // A repair changes bytes that records of the write-ahead log could overwrite later.
+        let count = try await calls.run { try wal?.replay(acceptsLoss: true) ?? 0 }
+        if count > 0 || !losses.isEmpty { damaged = try await findDamaged(on: disk) }
         var rows: [[Listing.Field]] = []
         for (path, vouched) in damaged {
             let report = try await calls.run {
@@ -191,5 +203,24 @@ struct DebugRepairCommand: Verb {
         }
         withExtendedLifetime(logs) {}
         try await session.output.write(Listing(rows).text(as: output.format))
+    }
+
+    private func confirm(
+        damagedCount: Int, _ losses: [WALError], _ isInCluster: Bool, _ session: Session
+    ) async throws {
+        for loss in losses { session.console.say("damaged: \(loss)") }
+        if isInCluster {
+            session.console.say(
+                "warning: this server belongs to a cluster, and a repair discards records that "
+                    + "other replicas may still have. \(Self.adviceForReplicas)")
+        }
+        guard !yes else { return }
+        let places = [
+            damagedCount > 0 ? HumanText.noun(damagedCount, "log") : nil,
+            losses.isEmpty ? nil : "the write-ahead log",
+        ]
+        try await Confirmation.ask(
+            "This gives up what is damaged in \(places.compactMap(\.self).joined(separator: " and ")).",
+            name: "repair", repeated: "cordwood debug repair \(directory) --yes", session)
     }
 }

@@ -16,6 +16,8 @@ struct LogDirectories {
     let names: LogNames
     /// Whether the data directory belongs to a cluster, whose other servers may have replicas.
     let isInCluster: Bool
+    /// The write-ahead log of the data directory; `nil` for a log outside of one.
+    let wal: StoppedWAL?
     /// Keeps servers from starting meanwhile; `nil` if there is nothing to lock.
     private let lock: (any FileLock)?
     /// The durable extents that the node's journal states, by the names of the logs' folders.
@@ -41,15 +43,18 @@ struct LogDirectories {
         let owners = isNode ? [path] : [path + "/../..", path + "/.."]
         var found: (any FileLock)?
         var metadata: String?
+        var wal: StoppedWAL?
         var isInCluster = false
         var vouched: [String: DurableExtent] = [:]
         for owner in owners where try Self.list(owner, disk).contains("store.id") {
             found = try DataLock.take(owner, on: disk)
             metadata = owner + "/meta"
+            wal = StoppedWAL(in: owner, on: disk)
             isInCluster = try Self.list(owner, disk).contains("cluster.id")
             vouched = try Self.extents(of: owner, disk)
         }
         lock = found
+        self.wal = wal
         self.isInCluster = isInCluster
         self.vouched = vouched
         self.names = LogNames(metadata: metadata, on: disk)

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import Faults
+internal import PosixDisk
+
+/// `cordwood debug replay`.
+struct DebugReplayCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "replay",
+        abstract: "Write the records of the write-ahead log to their segments, after a crash.",
+        usage: "cordwood debug replay DIR",
+        discussion: examples(
+            "cordwood debug replay /var/lib/cordwood",
+            """
+            A server does this when it starts. Use the command before you copy a partition's folder \
+            or start an earlier release. Exits with status 6 if acknowledged records are damaged.
+            """))
+
+    @Argument(help: "A data directory.", completion: .directory)
+    var directory: String
+
+    func perform(in session: Session) async throws {
+        let logs = try LogDirectories(directory, on: PosixFileSystem())
+        guard let wal = logs.wal else {
+            throw Fault(.invalidArgument, "\(directory) is no data directory: it has no store.id")
+        }
+        let count = try await BlockingCalls(label: "replay").run {
+            try wal.replay(acceptsLoss: false)
+        }
+        withExtendedLifetime(logs) {}
+        session.console.say(
+            count == 0 ? "nothing to replay" : "replayed \(HumanText.noun(count, "append"))")
+    }
+}
