@@ -6,6 +6,8 @@ public import SimulationCore
 public struct ServersOptions: RunOptions {
     /// The number of servers at the beginning; 1 to 6, drawn from the seed, if `nil`.
     public var serverCount: Int?
+    /// Whether the seed may give the servers a write-ahead log.
+    public var allowsWAL = true
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -27,6 +29,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case damagedWhileRunning, damagedAfterKill, damagedAfterStop, leaderDamaged, followerDamaged
     case metadataDamaged, groupLogDamaged, rangeRepaired, replicaRebuilt, metadataRebuilt
     case storeReplaced, healthProbed
+    case walBatch, walFlush, walReplayed, walFailed, walDamaged
 }
 
 /// The result of a run.

@@ -34,6 +34,9 @@ struct Servers: ParsableCommand {
         help: "Numbers of acts to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
     var leaveOut = FaultNumbers()
 
+    @Flag(help: "Give no server a write-ahead log.")
+    var noWal = false
+
     @Flag(help: "Print each event.")
     var verbose = false
 
@@ -61,11 +64,14 @@ extension Servers: SeededCommand {
 
     static let faults = "acts"
 
-    var arguments: [String] { ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) }
+    var arguments: [String] {
+        ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) + (noWal ? ["--no-wal"] : [])
+    }
 
     var options: [ServersOptions] {
         var options = ServersOptions()
         options.serverCount = servers
+        options.allowsWAL = !noWal
         options.leftOut = leaveOut.numbers
         return [options]
     }

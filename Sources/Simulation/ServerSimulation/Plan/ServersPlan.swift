@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CommitLog
 internal import SimulationCore
 
 /// The servers, settings and acts that a seed draws, with times in milliseconds.
@@ -43,9 +44,11 @@ struct ServersPlan {
     /// Whether servers find each other by gossip too.
     let hasGossip: Bool
     let repairs: RepairPlan
+    /// `nil` for servers without a write-ahead log.
+    let wal: WALSettings?
     let acts: [PlannedFault<ActKind>]
 
-    init(_ random: inout SplitMix64, serverCount wanted: Int?) {
+    init(_ random: inout SplitMix64, serverCount wanted: Int?, allowsWAL: Bool) {
         // A generator of its own leaves the other draws of a seed as they are.
         var aside = random
         aside = SplitMix64(seed: ~aside.next())
@@ -82,6 +85,18 @@ struct ServersPlan {
         repairs = RepairPlan(&aside, serverCount: serverCount)
         acts = repairs.acts(
             with: Self.drawActs(&random, during: busy, around: idle), &aside, duration: duration)
+        wal = allowsWAL && aside.happens(percent: 70) ? Self.drawWAL(&aside) : nil
+    }
+
+    /// Limits so small that each is reached.
+    private static func drawWAL(_ random: inout SplitMix64) -> WALSettings {
+        var settings = WALSettings(size: WALSettings.sizes.lowerBound)
+        settings.fileSize = random.pick([16, 64]) << 10
+        settings.fileCountMax = random.pick([2, 4, 16])
+        settings.recordSizeMax = random.pick([256, 2048])
+        settings.flushMilliseconds = random.pick([500, 20_000])
+        settings.ageMilliseconds = random.pick([3000, 600_000])
+        return settings
     }
 
     /// A client's delay, extended to the end of the idle time if it ends within that.

@@ -38,6 +38,9 @@ final class ShardThread {
     /// The journal's records for replicas that are not open.
     private var records: [GroupID: HardStateRecord] = [:]
     private var round: SyncRound?
+    /// The work of the write-ahead log that has not run, by number.
+    private var walWork: [Int: WALWork] = [:]
+    private var walWorkCount = 0
     private var reported: (isFull: Bool?, capacity: ServerCapacity?)
     private var nextLook: Int64 = 0
     private var stalledUntil: Int64 = 0
@@ -54,16 +57,23 @@ final class ShardThread {
 
     // MARK: Opening
 
-    /// Opens the journal of votes.
+    /// Opens the journal of votes, and replays the write-ahead log.
     func open() throws(Fault) {
         let journal = try process.directory.openJournal(now: process.time.wall) { error, _ in
             process.timeline.fail("the journal of \(process.name) is damaged: \(error)")
         }
         var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
         settings.housekeepingMilliseconds = world.plan.housekeeping
-        host = ReplicaHost(
-            ReplicaNode(settings, journal: journal, now: process.time),
-            leaderPause: world.plan.leaderPause)
+        let node = ReplicaNode(settings, journal: journal, now: process.time)
+        if let wal = world.plan.wal {
+            let folder = process.directory.wal
+            let found = try folder.recover(expectedBy: journal) { $0.map { $0.run() } }
+            if found.recordCount > 0 { process.timeline.mark(.walReplayed) }
+            node.use(
+                WriteAheadLog(
+                    in: folder, settings: wal, parked: found.parked, seed: process.random.next()))
+        }
+        host = ReplicaHost(node, leaderPause: world.plan.leaderPause)
         for record in journal.records where !record.isForgotten { records[record.group] = record }
     }
 
@@ -177,7 +187,7 @@ final class ShardThread {
         case .release(let groups, _):
             releasing.formUnion(groups)
             order {
-                !$0.node.isSyncing && $0.mayDiscard()
+                !$0.isSyncing(any: groups) && $0.mayDiscard()
             } run: { [self] host in
                 for group in groups { release(group, from: host) }
             }
@@ -295,6 +305,25 @@ final class ShardThread {
         let outputs = host.endTurn()
         for report in host.takeReports() { self.report(report) }
         for output in outputs where process.isAlive { perform(output, host) }
+        for work in host.node.takeWALWork() where process.isAlive {
+            let number = walWorkCount
+            (walWork[number], walWorkCount) = (work, number + 1)
+            process.after(process.diskTime()) { [self] in runWALWork(number) }
+        }
+    }
+
+    private func runWALWork(_ number: Int) {
+        guard let work = walWork.removeValue(forKey: number) else { return }
+        if case .batch = work { process.timeline.mark(.walBatch) }
+        if case .flush = work { process.timeline.mark(.walFlush) }
+        let outcome = work.run()
+        submit { [self] host in
+            if let failure = host.node.end(outcome) {
+                process.trace("write-ahead log: \(failure)")
+                process.timeline.mark(.walFailed)
+            }
+            runBacklog(host)
+        }
     }
 
     private func report(_ report: ReplicaReport) {
@@ -382,6 +411,7 @@ final class ShardThread {
         _ = host.tend()
         runBacklog(host)
         let isFull = process.machine.isDiskFull
+        host.node.writeAheadLog?.isShortOfSpace = isFull
         if isFull != reported.isFull { report(.diskIsFull(isFull)) }
         let total = process.machine.disk.faults.capacity
         let capacity = ServerCapacity(totalBytes: total, freeBytes: isFull ? 0 : total)
@@ -411,8 +441,11 @@ final class ShardThread {
     }
 
     private func revive(at host: ReplicaHost) {
-        let due = revivals.filter { !$0.awaitsRebuild }
-        revivals.removeAll { !$0.awaitsRebuild }
+        let isDue = { [process] (revival: Revival) in
+            !revival.awaitsRebuild && host.mayReopen(revival.spec, in: process.directory)
+        }
+        let due = revivals.filter(isDue)
+        revivals.removeAll(where: isDue)
         for revival in due {
             records[revival.spec.group] = host.node.journal.record(of: revival.spec.group)
             switch openPartition(revival) {
@@ -476,14 +509,18 @@ final class ShardThread {
     /// Syncs and closes all logs.
     func close() {
         guard let host else { return }
+        host.node.writeAheadLog?.isClosing = true
         for finish in [host.node.syncAll, host.node.vouch] {
             finish()
             repeat {
                 sync()
+                walWork.keys.sorted().forEach(runWALWork)
                 stalledUntil = 0
                 turn()
-            } while round != nil && process.isAlive
+            } while (round != nil || !walWork.isEmpty) && process.isAlive
         }
+        // The next start removes what is left.
+        if process.isAlive { try? host.node.closeWAL() }
         for replica in host.node.sortedReplicas where process.isAlive {
             host.remove(replica.group, forgetting: false)
             // A full disk may refuse it; the next start recovers the log.
@@ -491,5 +528,5 @@ final class ShardThread {
         }
     }
 
-    func end() { (host, commands, backlog, round) = (nil, [], [], nil) }
+    func end() { (host, commands, backlog, round, walWork) = (nil, [], [], nil, [:]) }
 }

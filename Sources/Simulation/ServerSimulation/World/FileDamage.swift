@@ -37,6 +37,7 @@ struct FileDamage {
         let process = random.pick(processes)
         let replicas = process.shard.host?.node.sortedReplicas.filter(isDispensable) ?? []
         guard process.isReady, !replicas.isEmpty else { return }
+        if world.plan.wal != nil, random.happens(percent: 25), damageWAL(of: process) { return }
         // Most logs are those of the groups, and few of them have records.
         let replica = random.pick(
             replicas.flatMap { Array(repeating: $0, count: $0.log.nextOffset > .zero ? 6 : 1) })
@@ -65,6 +66,32 @@ struct FileDamage {
                 later.apply(fault, to: folder, on: machine.disk)
             }
         }
+    }
+
+    /// Cuts the power, and damages a file of the write-ahead log; returns whether that was possible.
+    private mutating func damageWAL(of process: ServerProcess) -> Bool {
+        let (machine, folder) = (process.machine, process.directory.wal.path)
+        // As in a store, damage at the end hides entries that the journal does not know of yet.
+        guard let node = process.shard.host?.node, node.isSynced, isReplaceable(process),
+            node.writeAheadLog?.hasRecords == true,
+            node.sortedReplicas.allSatisfy({
+                isDispensable($0)
+                    && node.journal.record(of: $0.group)?.durable.index == $0.log.lastIndex
+            })
+        else { return false }
+        machine.isDamaged = true
+        world.timeline.mark(.walDamaged)
+        world.crash(machine, .powerCut, downFor: random.time(10...1500))
+        let paths = ((try? machine.disk.list(folder)) ?? []).map { folder + "/" + $0 }
+        guard !paths.isEmpty else { return true }
+        let path = random.pick(paths)
+        process.trace("damage in \(path)")
+        if random.happens(percent: 20) {
+            remove([path], from: folder, on: machine.disk)
+        } else {
+            for _ in 0..<random.pick([1, 20, 200]) { flipBit(of: path, on: machine.disk) }
+        }
+        return true
     }
 
     /// Whether a replica's group has three voters, so that it goes on without this one.

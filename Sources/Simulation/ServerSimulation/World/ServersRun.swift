@@ -22,7 +22,8 @@ struct ServersRun {
         self.seed = seed
         self.options = options
         var random = SplitMix64(seed: seed)
-        let plan = ServersPlan(&random, serverCount: options.serverCount)
+        let plan = ServersPlan(
+            &random, serverCount: options.serverCount, allowsWAL: options.allowsWAL)
         world = World(plan, timeline: Timeline(options), random: random.fork())
         cluster = ClusterOperator(in: world)
     }
