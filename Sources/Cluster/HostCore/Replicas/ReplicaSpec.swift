@@ -172,7 +172,10 @@ package struct ReplicaSpec: Sendable, Equatable {
         }
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
         do throws(WALError) {
-            if let folder { try LogReplay.replayParked(folder.name, in: directory.wal) }
+            // A replica that is being rebuilt gets all its records again.
+            if let folder {
+                try LogReplay.replayParked(folder.name, in: directory.wal, acceptsLoss: isMarked)
+            }
         } catch {
             throw Fault(error)
         }

@@ -132,6 +132,8 @@ extension ReplicaNode {
         noteChanged(replica)
         if let removal = replica.log.takeRemoval() { outputs.append(.remove(replica, removal)) }
         noteWritten(replica)
+        // The last round may have skipped a log that was being flushed.
+        if wal?.log.isClosing == true, replica.log.needsFlush { schedule(replica) }
     }
 
     // MARK: The journal

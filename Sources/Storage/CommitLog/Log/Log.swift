@@ -178,8 +178,7 @@ public final class Log {
                 directory: directory, fileSystem: fileSystem, segments: segments
             ).run(result.checkpoint) : TermHistory()
         term = settings.commitRule == .byCaller ? termHistory.lastTerm : result.term
-        syncedIndex = result.durableIndex
-        flushedIndex = result.durableIndex
+        (syncedIndex, flushedIndex) = (result.durableIndex, result.durableIndex)
         syncedOffset = result.durableOffset
         statedDurableIndex = result.durableIndex
         let needsSync = result.needsSync(settings, vouched)

@@ -35,7 +35,7 @@ package final class WriteAheadLog {
     package var isClosing = false
     /// Whether the owner has to announce the log: see ``isAnnounced``.
     package var needsAnnouncement: Bool { files.isSound && !isAnnounced && !isClosing }
-    /// Whether to keep no more files than needed, since the disk is nearly full.
+    /// Whether to keep at most four files, since the disk is nearly full.
     package var isShortOfSpace: Bool {
         get { files.isShortOfSpace }
         set { files.isShortOfSpace = newValue }
@@ -212,7 +212,8 @@ package final class WriteAheadLog {
     /// The time at which ``nextFlush(at:running:)`` may return a log; `nil` for none.
     package func flushTime(at now: Int64, running: Int) -> Int64? {
         pins.flushTime(
-            at: now, running: running, batchBytes: batchBytes, isUrgent: isClosing || !files.isSound
+            at: now, running: running, batchBytes: batchBytes,
+            isUrgent: isClosing || files.needsRelease
         )
     }
 

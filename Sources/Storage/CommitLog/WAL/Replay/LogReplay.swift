@@ -31,10 +31,8 @@ package struct LogReplay: Sendable {
 
     /// Makes the records durable in their stores.
     ///
-    /// - Parameter outdates: Whether to raise the stores' generations, since live files may keep records
-    ///   of them.
-    /// - Returns: A record that is lost.
-    private func apply(outdates: Bool) throws(FileError) -> WALRecord? {
+    /// - Returns: The stores, and a record that is lost.
+    private func apply() throws(FileError) -> (stores: [StoreReplay], lost: WALRecord?) {
         var stores = try stores(.readWrite)
         var lost: WALRecord?
         for place in stores.indices {
@@ -43,10 +41,7 @@ package struct LogReplay: Sendable {
         }
         // Also for a store that seems to be gone, which a power cut could bring back.
         if try !folder.isGone(name) { try folder.fileSystem.syncDirectory(directory) }
-        if outdates, lost == nil {
-            for store in stores { try store.raiseGeneration() }
-        }
-        return lost
+        return (stores, lost)
     }
 
     func damage(_ record: WALRecord) -> WALError {
@@ -64,7 +59,7 @@ package struct LogReplay: Sendable {
         Result { () throws(WALError) in
             try WALError.wrapping { () throws(FileError) in
                 do throws(FileError) {
-                    if try apply(outdates: false) == nil || acceptsLoss { return }
+                    if try apply().lost == nil || acceptsLoss { return }
                 } catch {
                     // The attempt to open the log repeats and reports it.
                 }
@@ -124,10 +119,10 @@ package struct LogReplay: Sendable {
     ) throws(WALError) {
         do throws(WALError) {
             guard let replay = try parked(name, in: folder) else { return }
-            let lost = try WALError.wrapping { () throws(FileError) in
-                try replay.apply(outdates: true)
-            }
-            if let lost { throw replay.damage(lost) }
+            let (stores, lost) = try WALError.wrapping(replay.apply)
+            if let lost, !acceptsLoss { throw replay.damage(lost) }
+            // Live files may keep records of these stores.
+            for store in stores { try WALError.wrapping(store.raiseGeneration) }
         } catch .damaged where acceptsLoss {}
         try WALError.wrapping { () throws(FileError) in
             try folder.removeIfPresent(folder.parkedPath(of: name))

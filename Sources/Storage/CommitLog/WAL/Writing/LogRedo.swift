@@ -93,7 +93,9 @@ final class LogRedo {
         if isEnabled { share.writtenBytes += frames.byteCount }
         guard takes(frames.byteCount, at: position) else { return dropCopy() }
         copy.reserveCapacity(copy.count + Int(frames.byteCount))
-        for unsafepiece in unsafe frames.pieces { unsafe copy.append(contentsOf: piece) }
+        for place in unsafe frames.pieces.indices {
+            unsafe copy.append(contentsOf: frames.pieces[place])
+        }
         share.copiedBytes += Int(frames.byteCount)
     }
 

@@ -41,7 +41,7 @@ struct WALFiles {
     private var position = 0
     private var (retryTime, pause): (Int64, Int64) = (.min, Self.pauses.lowerBound)
     private var nextCheck = Int64.min
-    /// Whether to keep no more files than needed, since the disk is nearly full.
+    /// Whether to keep at most four files, since the disk is nearly full.
     var isShortOfSpace = false
 
     init(_ settings: WALSettings, seed: UInt64) {
@@ -55,6 +55,10 @@ struct WALFiles {
     /// The size of the files on the disk.
     var byteCount: Int { (live.count + free.count) * settings.fileSize }
 
+    /// Whether records should be released at once, since the files are few or have failed.
+    var needsRelease: Bool { !isSound || isShortOfSpace && live.count >= countMax - 1 }
+
+    private var countMax: Int { min(settings.fileCountMax, isShortOfSpace ? 4 : .max) }
     private var current: Int? { live.firstIndex { $0.end == nil } }
 
     // MARK: Batches
@@ -114,11 +118,9 @@ struct WALFiles {
             close(through: last, nextSequence)
         }
         // A file that is nearly old would be closed while it is in use.
-        let isObsolete = { [isShortOfSpace] (member: Member) in
-            isShortOfSpace || now - (member.usedSince ?? now) >= age / 10 * 9
-        }
+        let isObsolete = { (member: Member) in now - (member.usedSince ?? now) >= age / 10 * 9 }
         let lacksFile = isWanted && live.count { $0.end == nil } < 2
-        if lacksFile, let place = free.lastIndex(where: { isShortOfSpace || !isObsolete($0) }) {
+        if lacksFile, let place = free.lastIndex(where: { !isObsolete($0) }) {
             joining = free.remove(at: place)
             joining?.nonce = nonces.next()
             joining?.end = nil
@@ -133,10 +135,11 @@ struct WALFiles {
                 files: files.map { WALManifest.Entry(number: $0.number, nonce: $0.nonce) })
             return .publish(changed, to: manifestFile)
         }
-        if let place = free.firstIndex(where: isObsolete) {
+        let hasTooMany = live.count + free.count > countMax
+        if let place = free.firstIndex(where: { hasTooMany || isObsolete($0) }) {
             return .delete(number: free.remove(at: place).number)
         }
-        if lacksFile, !isShortOfSpace, now >= retryTime, let number = unusedNumber {
+        if lacksFile, now >= retryTime, let number = unusedNumber {
             return .fill(number: number, size: settings.fileSize)
         }
         guard needed < nextSequence, now >= nextCheck else { return nil }
@@ -145,7 +148,7 @@ struct WALFiles {
     }
 
     private var unusedNumber: Int? {
-        guard live.count + free.count < settings.fileCountMax else { return nil }
+        guard live.count + free.count < countMax else { return nil }
         let used = Set((live + free).map(\.number))
         return (0..<settings.fileCountMax).first { !used.contains($0) }
     }
