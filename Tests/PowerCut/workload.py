@@ -15,7 +15,7 @@ BATCH = 10
 class Load:
     """Writes to every partition until the server is gone. Each value is sent once."""
 
-    def __init__(self, server, life, places, new_topics=False):
+    def __init__(self, server, life, places, new_topics=False, streams=True):
         self.server = server
         self.client = Client(server.channel())
         self.life = life
@@ -31,7 +31,7 @@ class Load:
         self.names = itertools.count()
         jobs = []
         for where in places:
-            jobs += [(self.stream, where), (self.unary, where)]
+            jobs += [(self.stream, where), (self.unary, where)] if streams else [(self.unary, where)]
         jobs += [(self.kafka, places[0]), (self.read, places[0])]
         if new_topics:
             jobs.append((self.create, None))
