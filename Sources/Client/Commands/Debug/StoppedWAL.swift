@@ -50,8 +50,8 @@ struct StoppedWAL: Sendable {
     func replay(acceptsLoss: Bool) throws -> Int {
         let isExpected = isExpected
         do throws(WALError) {
-            guard try isExpected || WALError.wrapping({ () throws(FileError) in try folder.exists })
-            else { return 0 }
+            let exists = try WALError.wrapping { () throws(FileError) in try folder.exists }
+            guard isExpected || exists else { return 0 }
             let recovery = try WALRecovery(folder, isExpected: isExpected)
             if let loss = recovery.loss, !acceptsLoss { throw loss }
             for replay in recovery.replays { try replay.run(acceptsLoss: acceptsLoss).get() }
