@@ -48,7 +48,8 @@ public enum Survivors {
         /// (``Input/restore(learners:term:)``).
         case restoration(ReplicaID)
         /// No majority is left, and the newest log of all, this replica's, is damaged. Any other one
-        /// could contradict entries that this replica has committed.
+        /// could contradict entries that this replica has committed. Also if this replica has only failed,
+        /// and may have a majority again without the newest one.
         case damage(ReplicaID)
         /// No replica is left.
         case loss
@@ -64,7 +65,11 @@ public enum Survivors {
     public static func outlook(of survivors: [Survivor]) -> Outlook {
         guard let newest = newest(of: survivors) else { return .loss }
         if survivors.contains(where: { canBeElected($0, by: survivors) }) { return .election }
-        return newest.canLead ? .restoration(newest.id) : .damage(newest.id)
+        guard newest.canLead else { return .damage(newest.id) }
+        // After a restart these could elect a second leader before they hear of the restoration.
+        let others = survivors.filter { $0.id != newest.id }
+        let rival = others.first { $0.isElected(by: others.map(\.id)) }
+        return rival.map { .damage($0.id) } ?? .restoration(newest.id)
     }
 
     /// The survivor with the newest log; of several, one that can lead, then a voter.
@@ -86,12 +91,18 @@ public enum Survivors {
 
     /// Whether the survivors can give a replica the majorities that it needs.
     private static func canBeElected(_ candidate: Survivor, by survivors: [Survivor]) -> Bool {
-        guard candidate.canLead, candidate.configuration.isVoter(candidate.id) else { return false }
         let granting = survivors.filter { $0.votes && candidate.covers($0) }.map(\.id)
+        return candidate.canLead && candidate.isElected(by: granting)
+    }
+}
+
+extension Survivor {
+    /// Whether this replica is a voter, for whom the votes of some replicas are enough.
+    fileprivate func isElected(by granting: [ReplicaID]) -> Bool {
         func isMajority(of voters: [ReplicaID]) -> Bool {
             voters.isEmpty || voters.count(where: granting.contains) > voters.count / 2
         }
-        return isMajority(of: candidate.configuration.voters)
-            && isMajority(of: candidate.configuration.outgoing)
+        return configuration.isVoter(id) && isMajority(of: configuration.voters)
+            && isMajority(of: configuration.outgoing)
     }
 }

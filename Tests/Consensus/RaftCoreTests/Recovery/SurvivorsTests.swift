@@ -63,6 +63,19 @@ struct SurvivorsTests {
         #expect(Survivors.outlook(of: [newest, equal]) == .restoration(equal.id))
     }
 
+    @Test("are not restored beside failed voters that could elect a leader after a restart")
+    func failedVoters() {
+        var first = Self.survivor(1, last: 9, voters: [1])
+        let second = Self.survivor(2, last: 9, voters: [1])
+        (first.canLead, first.votes) = (false, false)
+        #expect(Survivors.outlook(of: [first, second]) == .damage(first.id))
+        var three = (1...3).map { Self.survivor($0, last: 9, voters: [1, 2, 3]) }
+        for place in 0..<2 { (three[place].canLead, three[place].votes) = (false, false) }
+        #expect(Survivors.outlook(of: three) == .damage(three[0].id))
+        three.remove(at: 1)
+        #expect(Survivors.outlook(of: three) == .restoration(three[1].id))
+    }
+
     @Test("begin a term far above all that are known")
     func term() {
         let survivor = Self.survivor(1, last: 9, term: 7, voters: [1, 2, 3])
