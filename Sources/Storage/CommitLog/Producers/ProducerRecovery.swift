@@ -63,17 +63,13 @@ struct ProducerRecovery {
     }
 
     private func readSnapshot() throws(FileError) -> ProducerSnapshot? {
-        let path = directory + "/" + ProducerSnapshot.name
-        guard let status = try fileSystem.status(of: path), status.kind == .file else { return nil }
-        guard status.size <= UInt64(ProducerSnapshot.sizeMax) else { return nil }
-        let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: Int(status.size))
-        guard let snapshot = ProducerSnapshot(bytes, group: group, limits: limits) else {
-            return nil
-        }
+        let found = try ProducerSnapshot.read(
+            in: directory, on: fileSystem, group: group, limits: limits)
+        guard let snapshot = found else { return nil }
         guard fits(snapshot) else {
             // Remove a snapshot that is ahead of the log, since it would look valid once the log
             // has grown.
-            try fileSystem.remove(path)
+            try fileSystem.remove(directory + "/" + ProducerSnapshot.name)
             try fileSystem.syncDirectory(directory)
             return nil
         }
@@ -116,6 +112,21 @@ struct ProducerRecovery {
             }
         }
         return table
+    }
+}
+
+extension ProducerSnapshot {
+    /// Reads the snapshot of a log; `nil` if it is missing or damaged.
+    static func read(
+        in directory: String, on fileSystem: any FileSystem, group: UInt64,
+        limits: ProducerTable.Limits
+    ) throws(FileError) -> ProducerSnapshot? {
+        let path = directory + "/" + name
+        guard let status = try fileSystem.status(of: path), status.kind == .file,
+            status.size <= UInt64(sizeMax)
+        else { return nil }
+        let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: Int(status.size))
+        return ProducerSnapshot(bytes, group: group, limits: limits)
     }
 }
 

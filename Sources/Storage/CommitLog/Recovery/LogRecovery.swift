@@ -214,13 +214,29 @@ struct LogRecovery {
             .readFile(checksum) == nil
     }
 
+    /// Whether a replica's producers have to be derived from frames that the checkpoint covers.
+    ///
+    /// They are scanned then, since a damaged one may be its producer's latest batch.
+    private func producersAreLost() throws(LogError) -> Bool {
+        guard settings.isMended, checkpoint?.hasProducers == true else { return false }
+        let snapshot = try onDisk { () throws(FileError) in
+            try ProducerSnapshot.read(
+                in: directory, on: fileSystem, group: survey.group, limits: settings.producerLimits)
+        }
+        guard let snapshot else { return true }
+        return !survey.stores.contains {
+            $0.header.baseOffset == snapshot.segment && $0.fileSize >= snapshot.position
+        }
+    }
+
     /// Chooses the position where the scan begins.
     private mutating func chooseStart() throws(LogError) {
         let stores = survey.stores
         if let checkpoint {
+            let scansAll = try producersAreLost()
             if let number = stores.firstIndex(where: { $0.header.baseOffset == checkpoint.segment }
             ),
-                stores[number].fileSize >= checkpoint.position, try !termHistoryIsLost()
+                stores[number].fileSize >= checkpoint.position, !scansAll, try !termHistoryIsLost()
             {
                 startSegment = number
                 startPosition = checkpoint.position
@@ -230,7 +246,7 @@ struct LogRecovery {
             }
             // The checkpoint's position is of no use: scan from the last segment that begins before it.
             startSegment =
-                stores.lastIndex(where: { $0.header.baseOffset <= checkpoint.segment }) ?? 0
+                scansAll ? 0 : stores.lastIndex { $0.header.baseOffset <= checkpoint.segment } ?? 0
             if startSegment == 0, let first = stores.first?.header.baseOffset,
                 first > checkpoint.segment
             {

@@ -164,6 +164,21 @@ struct ProducerSnapshotTests {
         #expect(harness.appendProduced(batch(sequence: 13, size: 100)) == [.duplicate(13)])
     }
 
+    @Test("are not derived from a replica's damaged frames without that being found")
+    func damagedFrames() throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<0)
+        for sequence in Int32(0)..<10 {
+            _ = harness.log.append(
+                [ProducerHarness.batch(sequence: sequence, size: 900)], now: ReplicaHarness.now)
+        }
+        try harness.log.close()
+        harness.disk.flipBit(LogHarness.directory + "/" + SegmentName.store(.zero), at: 2000)
+        #expect(try harness.reopened().log.damagedEntries.isEmpty)
+        try harness.disk.remove(LogHarness.directory + "/" + ProducerSnapshot.name)
+        #expect(try harness.reopened().log.damagedEntries.count == 1)
+    }
+
     @Test("are not believed to have sent what the log does not hold")
     func aheadOfTheLog() throws {
         var harness = try LogHarness()
