@@ -118,8 +118,8 @@ extension ReplicaNode {
     /// Removes the write-ahead log of a node that has synced all and stops; blocks.
     ///
     /// Records that could be neither flushed nor parked stay for the next start.
-    package func closeWAL() throws(FileError) {
-        guard let log = wal?.log, isSynced, !log.hasRecords, journal.failure == nil else { return }
-        try journal.retire(log.folder)
+    package func closeWAL(in folder: WALFolder) throws(FileError) {
+        guard isSynced, wal?.log.hasRecords != true, journal.failure == nil else { return }
+        try journal.retire(folder)
     }
 }

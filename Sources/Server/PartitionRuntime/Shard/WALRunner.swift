@@ -102,7 +102,7 @@ struct WALRunner {
     /// Removes the log of a node that has synced all, and ends the threads.
     func close() {
         do throws(FileError) {
-            if disk.loss == nil { try node.closeWAL() }
+            if disk.loss == nil { try node.closeWAL(in: disk.directory.wal) }
         } catch {
             disk.observe(.walNotRemoved(error))
         }

@@ -424,7 +424,9 @@ final class ShardThread {
         for replica in host.node.sortedReplicas where !replica.isSyncing {
             guard let failure = replica.log.failure, let callers = replica.callers else { continue }
             let isPlanned = process.machine.isDamaged || process.machine.isDiskFailing
-            if !failure.isPassing, replica.hasCopies, isPlanned { continue }
+            // A damaged log may have lost the entries that name the other members.
+            let placed = world.history.state.placement(of: replica.group)?.replicas.count ?? 0
+            if !failure.isPassing, replica.hasCopies || placed > 1, isPlanned { continue }
             guard failure.isPassing, callers.spec.folder != nil else {
                 return restart(because: failure)
             }
@@ -520,7 +522,7 @@ final class ShardThread {
             } while (round != nil || !walWork.isEmpty) && process.isAlive
         }
         // The next start removes what is left.
-        if process.isAlive { try? host.node.closeWAL() }
+        if process.isAlive { try? host.node.closeWAL(in: process.directory.wal) }
         for replica in host.node.sortedReplicas where process.isAlive {
             host.remove(replica.group, forgetting: false)
             // A full disk may refuse it; the next start recovers the log.

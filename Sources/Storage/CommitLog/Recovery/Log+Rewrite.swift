@@ -222,6 +222,7 @@ extension Log {
     private func setSize(of number: Int, to size: UInt64) throws(FileError) {
         guard number < closed.count else {
             active.size = size
+            redo?.changeStore()
             return
         }
         closed[number].size = size

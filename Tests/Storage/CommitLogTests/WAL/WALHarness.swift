@@ -67,13 +67,13 @@ final class WALHarness {
     func log(_ name: String) throws -> Log { try #require(logs[name]) }
 
     @discardableResult
-    func open(_ name: String) throws -> Log {
+    func open(_ name: String, vouched: DurableExtent = .none) throws -> Log {
         try disk.createDirectory(directory(name))
         try disk.syncDirectory(folder.logsPath)
         try LogReplay.replayParked(name, in: folder)
         let log = try Log(
             directory: directory(name), group: LogHarness.group, on: disk, settings: logSettings,
-            now: ReplicaHarness.now, seed: random.next())
+            now: ReplicaHarness.now, seed: random.next(), vouched: vouched)
         log.beginTerm(Term(log.lastTerm.rawValue + 1))
         wal.attach(log)
         log.usesRecords = true

@@ -95,7 +95,32 @@ struct WALRecoveryTests {
         #expect(try crashed.missingCounts() == (losesStores ? [nil, nil, nil] : [0, 0, 0]))
     }
 
-    enum Loss: CaseIterable { case twoHeaders, file, cutFile, manifest, bothSlots }
+    @Test(
+        "keeps the records of a store with a damaged header for a repair", arguments: [true, false])
+    func damagedStoreHeader(isZeroed: Bool) throws {
+        let crashed = try Crashed()
+        let (harness, path) = (crashed.harness, crashed.harness.store("b"))
+        let header = try #require(harness.disk.contents(path)).prefix(StoreHeader.size)
+        let damaged = isZeroed ? header.map { _ in 0 } : header.dropLast() + [~header[95]]
+        harness.disk.mutate(path) { $0.replaceSubrange(..<header.count, with: damaged) }
+        try harness.recover()
+        #expect(try crashed.missingCounts() == [0, nil, 0])
+        try LogReplay.replayParked("b", in: harness.folder, acceptsLoss: true)
+        harness.disk.mutate(path) { $0.replaceSubrange(..<header.count, with: header) }
+        #expect(try WALHarness.entries(of: harness.open("b")) == crashed.entries["b"])
+    }
+
+    @Test("reads a file again by blocks after an error of the device")
+    func readError() throws {
+        let crashed = try Crashed()
+        var plan = FaultPlan()
+        (plan.read, plan.pathPart) = (.onCall(1), crashed.path)
+        crashed.harness.disk.faults = plan
+        try crashed.harness.recover()
+        #expect(try crashed.missingCounts() == [0, 0, 0])
+    }
+
+    enum Loss: CaseIterable { case twoHeaders, file, cutFile, unreadableFile, manifest, bothSlots }
 
     @Test("is refused, and changes nothing, if any log may lack records", arguments: Loss.allCases)
     func unknownVictims(loss: Loss) throws {
@@ -105,6 +130,7 @@ struct WALRecoveryTests {
         case .twoHeaders: for number in 1...2 { crashed.damageHeader(ofBatch: number) }
         case .file: try disk.remove(crashed.path)
         case .cutFile: disk.truncate(crashed.path, to: 8192)
+        case .unreadableFile: (disk.faults.read, disk.faults.pathPart) = (.always, crashed.path)
         case .manifest: try disk.remove(manifest)
         case .bothSlots: for position in [9, 4105] { disk.flipBit(manifest, at: position) }
         }

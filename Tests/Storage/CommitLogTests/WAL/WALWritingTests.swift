@@ -65,6 +65,116 @@ struct WALWritingTests {
         try expectKept(harness)
     }
 
+    @Test("outlast a crash at any call of a truncation", arguments: [true, false])
+    func interruptedTruncation(losesCache: Bool) throws {
+        for call in 1...12 {
+            let harness = try WALHarness.busy()
+            for number in 2..<6 { try harness.appendToAll(number, size: 600) }
+            let kept = try #require(try harness.entries()["a"]).prefix(5)
+            harness.disk.crashAfter(calls: call)
+            try? harness.log("a").truncate(after: LogIndex(5))
+            try harness.restart(losingCache: losesCache)
+            #expect(try harness.entries()["a"]?.starts(with: kept) == true)
+            for number in 6..<9 { try harness.appendToAll(number) }
+            try expectKept(harness)
+        }
+    }
+
+    @Test("are replayed into a store whose raised generation never reached the disk")
+    func lowerGenerationOnDisk() throws {
+        let harness = try WALHarness.busy()
+        let header = try #require(harness.disk.contents(harness.store("a"))).prefix(
+            StoreHeader.size)
+        try harness.log("a").truncate(after: LogIndex(1))
+        for number in 2..<5 { try harness.appendToAll(number) }
+        let before = try harness.entries()["a"]
+        try harness.loseUnflushed()
+        harness.disk.mutate(harness.store("a")) {
+            $0.replaceSubrange(..<header.count, with: header)
+        }
+        try harness.recover()
+        #expect(try WALHarness.entries(of: harness.open("a")) == before)
+    }
+
+    @Test("are synced by a ticket first after an opening")
+    func firstTicket() throws {
+        let harness = try WALHarness.busy()
+        let log = try harness.open("d")
+        try harness.appendToAll(2)
+        #expect(try !log.needsFlush && harness.log("a").needsFlush)
+    }
+
+    @Test("wait for a ticket after a repair has made their store shorter")
+    func afterRepair() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2, size: 600)
+        var log = try harness.log("a")
+        let lost = try log.entryReader().read(from: LogIndex(3), through: LogIndex(3), bytesMax: 1)
+        try log.sync()
+        harness.detach("a")
+        let size = Int(log.size)
+        harness.disk.mutate(harness.store("a")) {
+            $0 = $0.prefix(size - 300) + [UInt8](repeating: 7, count: 20_000)
+        }
+        log = try harness.open(
+            "a", vouched: DurableExtent(start: .zero, index: LogIndex(3), end: 3))
+        log.checkpointIsDue = true
+        try log.sync()
+        try log.rewrite(lost[0], at: LogIndex(3))
+        try log.sync()
+        try #require(log.size == size)
+        try harness.append(3, to: "a", size: 5000)
+        harness.pending = []
+        try harness.appendToAll(4)
+        #expect(log.syncedIndex == LogIndex(3))
+    }
+
+    @Test("are outdated when their failed log is opened again")
+    func reopening() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        try harness.log("a").fail(FileError(.write, "a", code: 0, reason: .noSpace))
+        harness.detach("a")
+        #expect(harness.wal.holdsRecords(ofLogIn: harness.directory("a")))
+        harness.settle()
+        let parked = try #require(harness.disk.contents(harness.folder.parkedPath(of: "a")))
+        #expect(try harness.open("a").active.header.generation == 1)
+        for number in 3..<6 { try harness.appendToAll(number) }
+        // As if the file's removal had not reached the disk.
+        let file = try harness.disk.open(harness.folder.parkedPath(of: "a"), .create)
+        try file.write(parked, at: 0)
+        try harness.disk.syncAll(at: "/data/wal")
+        try harness.appendToAll(6)
+        try expectKept(harness)
+    }
+
+    @Test("of a failed log keep it closed if the files have lost them")
+    func parkingAfterLoss() throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        for number in 0..<2 { try harness.disk.remove(harness.folder.path(ofFile: number)) }
+        try harness.log("a").fail(FileError(.sync, "a", code: 0, reason: .inputOutput))
+        harness.detach("a")
+        harness.settle()
+        #expect(!harness.wal.holdsRecords(ofLogIn: harness.directory("a")))
+        #expect(throws: WALError.self) { try harness.open("a") }
+    }
+
+    @Test("get a new nonce in each use of a file, which both slots of the manifest list")
+    func recycling() throws {
+        let harness = try WALHarness.busy { ($0.fileSize, $0.fileCountMax) = (8192, 3) }
+        var nonces: Set<UInt64> = []
+        for number in 2..<30 {
+            try harness.appendToAll(number)
+            let manifest = try #require(try harness.folder.openManifest(.read)).content
+            nonces.formUnion(manifest.files.map(\.nonce))
+            let bytes = try #require(harness.disk.contents(harness.folder.manifestPath))
+            #expect(bytes.prefix(4096) == bytes.suffix(4096))
+        }
+        #expect(nonces.count > 6)
+        try expectKept(harness)
+    }
+
     @Test("are not acknowledged by a record from before a truncation")
     func lateRecord() throws {
         let harness = try WALHarness.busy()
@@ -120,6 +230,7 @@ struct WALWritingTests {
             try harness.appendToAll(3)
             #expect(!log.needsFlush)
         } else {
+            harness.detach("a")
             try log.close()
         }
         let stored = try harness.disk.open(harness.store("a"), .read).bytesOnDisk(
@@ -132,6 +243,8 @@ struct WALWritingTests {
         let harness = try WALHarness.busy()
         try harness.appendToAll(2)
         let log = try harness.log("a")
+        // Larger than the new store, so that a replay would leave a gap in it.
+        for _ in 0..<5 { try harness.appendToAll(3) }
         try log.reset(
             after: LogIndex(9), term: log.term, offset: .zero, configuration: [1],
             now: ReplicaHarness.now)

@@ -57,7 +57,7 @@ struct WALManifest: Sendable, Equatable {
         var found: WALManifest?
         for slot in 0..<2 {
             let bytes = try WALError.wrapping { () throws(FileError) in
-                try file.bytes(at: UInt64(slot * slotSize), count: slotSize)
+                try file.soundBytes(at: UInt64(slot * slotSize), count: slotSize) ?? []
             }
             var sum = ByteReader(bytes.suffix(4))
             var reader = ByteReader(bytes)

@@ -17,12 +17,14 @@ package struct LogReplay: Sendable {
     private var directory: String { folder.logsPath + "/" + name }
 
     /// The records of each store.
-    func stores(_ mode: OpenMode) throws(FileError) -> [StoreReplay] {
+    func stores(_ mode: OpenMode, guessing: Bool = false) throws(FileError) -> [StoreReplay] {
         var stores: [StoreReplay] = []
         let segments = Dictionary(grouping: records, by: \.record.store.segment)
         for (segment, found) in segments.sorted(by: { $0.key < $1.key }) {
             let path = directory + "/" + SegmentName.store(segment)
-            if let store = try StoreReplay(found, path: path, on: folder.fileSystem, mode) {
+            if let store = try StoreReplay(
+                found, path: path, on: folder.fileSystem, mode, guessing: guessing)
+            {
                 stores.append(store)
             }
         }
@@ -32,8 +34,10 @@ package struct LogReplay: Sendable {
     /// Makes the records durable in their stores.
     ///
     /// - Returns: The stores, and a record that is lost.
-    private func apply() throws(FileError) -> (stores: [StoreReplay], lost: WALRecord?) {
-        var stores = try stores(.readWrite)
+    private func apply(acceptsLoss: Bool) throws(FileError) -> (
+        stores: [StoreReplay], lost: WALRecord?
+    ) {
+        var stores = try stores(.readWrite, guessing: acceptsLoss)
         var lost: WALRecord?
         for place in stores.indices {
             let missing = try stores[place].apply(in: directory, on: folder.fileSystem)
@@ -56,14 +60,17 @@ package struct LogReplay: Sendable {
     /// - Parameter acceptsLoss: Whether to give up damaged records instead.
     /// - Returns: The error if they could not be parked either.
     package func run(acceptsLoss: Bool = false) -> Result<Void, WALError> {
-        Result { () throws(WALError) in
-            try WALError.wrapping { () throws(FileError) in
-                do throws(FileError) {
-                    if try apply().lost == nil || acceptsLoss { return }
-                } catch {
-                    // The attempt to open the log repeats and reports it.
-                }
-                try park()
+        // After a failure, the attempt to open the log repeats and reports it.
+        if let applied = try? apply(acceptsLoss: acceptsLoss), applied.lost == nil || acceptsLoss {
+            return .success(())
+        }
+        return Result { () throws(WALError) in
+            do throws(WALError) {
+                let earlier = try Self.parked(name, in: folder)?.records ?? []
+                try WALError.wrapping(
+                    LogReplay(name: name, records: earlier + records, folder: folder).park)
+            } catch .damaged {
+                // That file keeps the log from opening.
             }
         }
     }
@@ -119,14 +126,15 @@ package struct LogReplay: Sendable {
     ) throws(WALError) {
         do throws(WALError) {
             guard let replay = try parked(name, in: folder) else { return }
-            let (stores, lost) = try WALError.wrapping(replay.apply)
+            let (stores, lost) = try WALError.wrapping { () throws(FileError) in
+                try replay.apply(acceptsLoss: acceptsLoss)
+            }
             if let lost, !acceptsLoss { throw replay.damage(lost) }
             // Live files may keep records of these stores.
             for store in stores { try WALError.wrapping(store.raiseGeneration) }
         } catch .damaged where acceptsLoss {}
         try WALError.wrapping { () throws(FileError) in
             try folder.removeIfPresent(folder.parkedPath(of: name))
-            // A start would take the file for one that has all of the log's later records too.
             try folder.fileSystem.syncDirectory(folder.path)
         }
     }

@@ -21,32 +21,52 @@ struct StoreReplay {
     /// The highest generation of the header and of all records with its salt.
     let generation: UInt64
     let records: [FoundRecord]
+    /// Whether the records are taken to be current.
+    private let areCurrent: Bool
     private(set) var store: any File
 
     /// Selects the records of a segment that apply; `nil` if there is no store for them.
     ///
     /// A replay creates no store: one that had records was durable, so it has been removed.
+    ///
+    /// - Parameter guessing: Whether the latest records apply to a store with a damaged header, although a
+    ///   truncation may have outdated them.
     init?(
-        _ found: [FoundRecord], path: String, on fileSystem: any FileSystem, _ mode: OpenMode
+        _ found: [FoundRecord], path: String, on fileSystem: any FileSystem, _ mode: OpenMode,
+        guessing: Bool
     ) throws(FileError) {
         guard try fileSystem.status(of: path) != nil else { return nil }
         self.path = path
         store = try fileSystem.open(path, mode)
-        let bytes = try store.bytes(at: 0, count: StoreHeader.size)
-        // A later store with the same name, which was never synced. Otherwise the log's checkpoint
-        // shows the loss.
-        guard bytes.count == StoreHeader.size, bytes.contains(where: { $0 != 0 }) else {
-            return nil
-        }
+        let bytes = try store.bytes(at: 0, count: StoreHeader.size + FrameHeader.size)
         header = try? StoreHeader(checking: bytes, group: nil)
         guard let header else {
-            (generation, records) = (0, found.filter { $0.record.length > 0 })
+            let salts = Self.salts(in: bytes)
+            let own = found.filter { salts.contains($0.record.store.salt) }
+            // A later store with the same name, which was never synced. Otherwise the log's
+            // checkpoint shows the loss.
+            let isBlank = bytes.count < StoreHeader.size || bytes.allSatisfy { $0 == 0 }
+            if own.isEmpty, isBlank { return nil }
+            let latest = own.map(\.record.store.generation).max()
+            (generation, areCurrent) = (0, guessing && latest != nil)
+            records = (latest == nil ? found : own).filter {
+                $0.record.length > 0 && $0.record.store.generation >= latest ?? 0
+            }
             return
         }
+        areCurrent = true
         let own = found.filter { $0.record.store.salt == header.salt }
         guard !own.isEmpty else { return nil }
         generation = own.map(\.record.store.generation).reduce(header.generation, max)
         records = own.filter { $0.record.store.applies(to: header) && $0.record.length > 0 }
+    }
+
+    /// The fields for the salt in the store's header and in its first frame.
+    private static func salts(in bytes: [UInt8]) -> [UInt64] {
+        [24, StoreHeader.size + 24].compactMap { position in
+            var reader = ByteReader(Array(bytes.dropFirst(position)))
+            return try? reader.integer()
+        }
     }
 
     private var runs: [Run] {
@@ -68,11 +88,9 @@ struct StoreReplay {
         return runs
     }
 
-    /// The bytes that a record has to put into the store; `nil` if they are damaged.
-    ///
-    /// Without a header nothing tells whether a record is still current.
+    /// The bytes that a record has to put into the store; `nil` if they are damaged or may be outdated.
     func bytes(of found: FoundRecord) throws(FileError) -> [UInt8]? {
-        header == nil ? nil : try found.read()
+        areCurrent ? try found.read() : nil
     }
 
     /// Writes the records that a file lacks.

@@ -8,7 +8,7 @@ internal import Disk
 /// read ──▶ run each of the replays ──▶ WALFolder.clear ──▶ open the logs
 /// ```
 package struct WALRecovery: Sendable {
-    /// One for each log with records that are not parked, by name.
+    /// One for each log with records in the live files, by name.
     package let replays: [LogReplay]
     /// The finding by which records of unknown logs may be lost.
     package let loss: WALError?
@@ -20,8 +20,7 @@ package struct WALRecovery: Sendable {
     /// - Parameter isExpected: Whether batches may have been written, so that a manifest must exist.
     package init(_ folder: WALFolder, isExpected: Bool) throws(WALError) {
         self.folder = folder
-        let parked = try WALError.wrapping { () throws(FileError) in try folder.parkedFolders() }
-        self.parked = parked
+        parked = try WALError.wrapping { () throws(FileError) in try folder.parkedFolders() }
         guard let manifest = try folder.openManifest(.read)?.content else {
             replays = []
             loss =
@@ -32,8 +31,7 @@ package struct WALRecovery: Sendable {
         let scan = try WALError.wrapping { () throws(FileError) in try WALScan(manifest, in: folder)
         }
         loss = scan.loss
-        // A parked log has not been open since, so its file has all of its records.
-        replays = scan.records.filter { !parked.contains($0.key) }.sorted { $0.key < $1.key }
+        replays = scan.records.sorted { $0.key < $1.key }
             .map { LogReplay(name: $0.key, records: $0.value, folder: folder) }
     }
 

@@ -10,8 +10,9 @@ struct FoundRecord: Sendable {
 
     /// The record's bytes; `nil` if they are damaged.
     func read() throws(FileError) -> [UInt8]? {
-        guard let source else { return nil }
-        let bytes = try source.file.bytes(at: source.position, count: record.length)
+        guard let source,
+            let bytes = try source.file.soundBytes(at: source.position, count: record.length)
+        else { return nil }
         return record.matches(bytes[...]) ? bytes : nil
     }
 }
@@ -42,12 +43,12 @@ struct WALScan {
         self.end = end
         for entry in manifest.files {
             let path = folder.path(ofFile: entry.number)
-            guard try folder.fileSystem.status(of: path) != nil else {
+            guard try folder.fileSystem.status(of: path)?.kind == .file else {
                 note(path, "is missing")
                 continue
             }
             let file = try folder.fileSystem.open(path, .read)
-            let bytes = try file.bytes(at: 0, count: manifest.fileSize)
+            let bytes = try read(file, size: manifest.fileSize)
             if bytes.count < manifest.fileSize { note(path, "is cut short") }
             scan(bytes, of: file, nonce: entry.nonce)
         }
@@ -59,6 +60,18 @@ struct WALScan {
             latest = sound
         }
         list(latest)
+    }
+
+    /// Reads a file; blocks that the device cannot read, and that may have held anything, become zeros.
+    private mutating func read(_ file: any File, size: Int) throws(FileError) -> [UInt8] {
+        if let bytes = try file.soundBytes(at: 0, count: size) { return bytes }
+        var bytes: [UInt8] = []
+        for position in stride(from: 0, to: size, by: WALBatch.blockSize) {
+            let block = try file.soundBytes(at: UInt64(position), count: WALBatch.blockSize)
+            if block == nil { note(file.path, "cannot be read at byte \(position)") }
+            bytes += block ?? Array(repeating: 0, count: WALBatch.blockSize)
+        }
+        return bytes
     }
 
     private mutating func scan(_ bytes: [UInt8], of file: any File, nonce: UInt64) {
@@ -98,5 +111,16 @@ struct WALScan {
 
     private mutating func note(_ path: String, _ reason: String) {
         loss = loss ?? .damaged(path: path, reason: reason)
+    }
+}
+
+extension File {
+    /// Reads bytes; `nil` if the device fails to.
+    func soundBytes(at position: UInt64, count: Int) throws(FileError) -> [UInt8]? {
+        do throws(FileError) {
+            return try bytes(at: position, count: count)
+        } catch  where error.reason == .inputOutput {
+            return nil
+        }
     }
 }

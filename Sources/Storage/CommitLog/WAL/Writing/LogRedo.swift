@@ -163,7 +163,7 @@ final class LogRedo {
         }
     }
 
-    /// Notes that the log continues in another store or generation, which needs a ticket first.
+    /// Notes that the log continues in another store, generation or place, which needs a ticket first.
     func changeStore() {
         dropCopy()
         (handed, synced, recordEnd, ticketEnd) = (0, 0, nil, nil)

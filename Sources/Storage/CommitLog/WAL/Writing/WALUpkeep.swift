@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
 internal import Disk
 
 /// Work on the files of a ``WriteAheadLog`` beside its batches; any thread may run it.
@@ -63,21 +62,16 @@ package struct WALUpkeep: Sendable {
         case .park(let logs, let manifest, let end):
             let scan = try WALScan(manifest, in: folder, end: end)
             for (name, stores) in logs where try !folder.isGone(name) {
-                // Its records then stay where they are, for the next start to judge.
-                guard scan.loss == nil else {
-                    outcome.failure = scan.loss
-                    return
-                }
                 let markers = stores.map { store in
+                    // After a loss, a byte that matches nothing keeps the log from opening.
                     FoundRecord(
                         record: WALRecord(
                             folder: name, store: store, position: UInt64(StoreHeader.size),
-                            length: 0, checksum: CRC32C.checksum([])))
+                            length: scan.loss == nil ? 0 : 1, checksum: 0))
                 }
                 try LogReplay(
-                    name: name, records: scan.records[name, default: []] + markers, folder: folder
-                )
-                .park()
+                    name: name, records: markers + scan.records[name, default: []], folder: folder
+                ).park()
             }
             if try folder.exists { try folder.fileSystem.syncDirectory(folder.path) }
             outcome.parked = try folder.parkedFolders()
