@@ -46,16 +46,13 @@ class Keyed:
             self.client.produce("keyed", values[-1:], number)
 
     def is_recorded(self):
-        """Writes to each partition; returns whether all of that went through the write-ahead log."""
+        """Writes to each partition; returns whether the write-ahead log has all of that."""
         self.write()
         content = b"".join(path.read_bytes() for path in wal_files(self.server))
         return all(values[-1] in content for values in self.values)
 
     def crash(self):
-        """Kills the server, whose segments lose two acknowledged records each, as in a power failure.
-
-        A flush would have put them into a checkpoint only after 64 MiB.
-        """
+        """Kills the server, and takes two records from each segment, as a power cut may."""
         def write_two():
             sizes = {path: len(path.read_bytes().rstrip(b"\0")) + 1 for path in self.stores()}
             return self.is_recorded() and self.is_recorded() and sizes
@@ -113,7 +110,8 @@ def test_size_zero_turns_it_off_and_a_small_one_is_refused(binary, make_server, 
     for _ in range(20):
         keyed.write()
     assert not (keyed.server.data / "wal").exists()
-    assert "4MiB to 1GiB" in refusal_of(binary, {"data_dir": tmp_path / "other", "wal.size": "1MiB"})
+    small = {"data_dir": tmp_path / "other", "wal.size": "1MiB"}
+    assert "4MiB to 1GiB" in refusal_of(binary, small)
 
 
 def test_verify_sees_the_records_and_replay_writes_them(binary, keyed):
@@ -136,8 +134,10 @@ def test_verify_sees_the_records_and_replay_writes_them(binary, keyed):
 def test_a_damaged_record_stops_only_its_partition_until_a_repair(binary, keyed):
     server = keyed.server
     keyed.crash()
+    # The batches of the later partitions show that this one was acknowledged.
+    value = keyed.values[2][-1]
     for path in wal_files(server):
-        path.write_bytes(path.read_bytes().replace(keyed.values[2][-1], keyed.values[2][-1].upper()))
+        path.write_bytes(path.read_bytes().replace(value, value.upper()))
     assert debug(binary, "verify", server.data).returncode == 6
     server.start()
     assert "lacks acknowledged records" in server.log()

@@ -67,7 +67,7 @@ def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_se
     server.kill()
     stores = [path for path in (faulty_disk.path / "data").rglob("*.store")
               if values[-1] in path.read_bytes()]
-    inodes = [path.stat().st_ino for path in stores]
+    inodes = {path: path.stat().st_ino for path in stores}
     if fails:
         faulty_disk.fail()
         lost = [path for path in stores if not is_synced(path)]
@@ -75,7 +75,7 @@ def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_se
         assert lost, "all was flushed already"
     server.start()
     assert REPLAYED in server.log()
-    copied = [path for path, inode in zip(stores, inodes, strict=True) if path.stat().st_ino != inode]
+    copied = [path for path in stores if path.stat().st_ino != inodes[path]]
     if fails:
         assert set(lost) <= set(copied)
     else:

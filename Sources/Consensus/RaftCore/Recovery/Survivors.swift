@@ -68,7 +68,9 @@ public enum Survivors {
         guard newest.canLead else { return .damage(newest.id) }
         // After a restart these could elect a second leader before they hear of the restoration.
         let others = survivors.filter { $0.id != newest.id }
-        let rival = others.first { $0.isElected(by: others.map(\.id)) }
+        let rival = others.first { candidate in
+            candidate.isElected(by: others.filter { !$0.votes || candidate.covers($0) }.map(\.id))
+        }
         return rival.map { .damage($0.id) } ?? .restoration(newest.id)
     }
 
