@@ -210,7 +210,9 @@ package struct ReplicaSpec: Sendable, Equatable {
 
     private func isUsable(_ replica: Replica) -> Bool {
         guard folder != nil else { return !replica.isDamaged && !replica.log.hasDamagedEntries }
-        return !(replica.isDamaged && replica.isAlone && hasOtherVoters)
+        // The other voters have got their votes by entries of this log, so it would lead beside them.
+        let lacksMembers = replica.isDamaged || replica.log.termHistory.configurations.isEmpty
+        return !(lacksMembers && replica.isAlone && hasOtherVoters)
     }
 
     /// Returns whether a rebuild of the replica has begun; throws if its files are gone otherwise.

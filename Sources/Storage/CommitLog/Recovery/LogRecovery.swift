@@ -540,6 +540,11 @@ extension LogRecovery {
             throw .damaged(damage)
         }
         let active = try activeSegment(last, end: lastEnd, verdict)
+        if isDamaged, settings.isMended, !found.indices.contains(last) {
+            // The next start would take the new store for a sound log without members.
+            try remove(name: SegmentName.store(verdict.nextOffset))
+            try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
+        }
         let durable = durable
         return Result(
             closed: closed, active: active, nextIndex: verdict.nextIndex,

@@ -10,6 +10,15 @@ import Testing
 struct ReplicaTests {
     private let now = ReplicaHarness.now
 
+    @Test("is found damaged at each start after its only store was lost")
+    func lostStore() throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<0)
+        try harness.log.close()
+        try harness.disk.remove(harness.log.activeFile.path)
+        for _ in 0..<2 { #expect(try harness.reopened().log.isReadOnly) }
+    }
+
     @Test("shows nothing before its owner says that it is committed")
     func commit() throws {
         let harness = try ReplicaHarness()
