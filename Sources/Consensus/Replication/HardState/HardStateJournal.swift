@@ -211,9 +211,13 @@ public final class HardStateJournal {
     /// Truncates the file after a failed write.
     private func undo(_ error: FileError, to size: UInt64) throws(FileError) -> Never {
         do throws(FileError) {
-            try file.truncate(to: size)
-            // A shorter file would pass for one that was cut.
-            if size < reserve { try file.truncate(to: UInt64(reserve)) }
+            // A file that is shorter than the reserve, even for a moment, would pass for a cut one.
+            let end = max(size, UInt64(reserve))
+            try file.truncate(to: end)
+            let rest = try file.bytes(at: size, count: Int(end - size))
+            if let last = rest.lastIndex(where: { $0 != 0 }) {
+                try file.write([UInt8](repeating: 0, count: last + 1), at: size)
+            }
             fileSize = size
         } catch let second {
             failure = second
