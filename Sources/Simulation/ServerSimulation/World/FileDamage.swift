@@ -37,6 +37,11 @@ struct FileDamage {
         let process = random.pick(processes)
         let replicas = process.shard.host?.node.sortedReplicas.filter(isDispensable) ?? []
         guard process.isReady, !replicas.isEmpty else { return }
+        // A replica whose disk has failed is no sound copy either.
+        let others = world.running.filter { $0 !== process }
+        guard others.allSatisfy({ $0.shard.host?.repairs.failures.isEmpty != false }) else {
+            return
+        }
         if world.plan.wal != nil, random.happens(percent: 25), damageWAL(of: process) { return }
         // Most logs are those of the groups, and few of them have records.
         let replica = random.pick(
