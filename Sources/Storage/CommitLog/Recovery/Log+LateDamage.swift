@@ -71,7 +71,9 @@ extension Log {
             !regions.contains { $0.first <= index && index <= $0.last }
         }
         // A cut leaves no room for the entries, and no other replica need have an uncommitted one.
-        guard isCut != true, found.allSatisfy({ $0.last <= commitIndex }) else {
+        let stated = number < closed.count ? segments[number + 1].header.previous?.size : nil
+        let isShort = !found.isEmpty && stated ?? 0 > segments[number].size
+        guard isCut != true, !isShort, found.allSatisfy({ $0.last <= commitIndex }) else {
             return .beyondRepair(
                 FileError(.read, check.segment.store.path, code: 0, reason: .inputOutput))
         }

@@ -539,12 +539,7 @@ extension LogRecovery {
             // segment.
             throw .damaged(damage)
         }
-        let active = try activeSegment(last, end: lastEnd, verdict)
-        if isDamaged, settings.isMended, !found.indices.contains(last) {
-            // The next start would take the new store for a sound log without members.
-            try remove(name: SegmentName.store(verdict.nextOffset))
-            try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
-        }
+        let active = try activeSegment(last, end: lastEnd, verdict, isDamaged: isDamaged)
         let durable = durable
         return Result(
             closed: closed, active: active, nextIndex: verdict.nextIndex,
@@ -645,13 +640,19 @@ extension LogRecovery {
 
     /// The segment to append to: the last one, or a new one if none is left.
     private mutating func activeSegment(
-        _ last: Int, end: UInt64, _ verdict: RecoveryVerdict
+        _ last: Int, end: UInt64, _ verdict: RecoveryVerdict, isDamaged: Bool
     ) throws(LogError) -> ActiveSegment {
         if found.indices.contains(last) {
             return ActiveSegment(
                 store: found[last].store.file, header: found[last].store.header, size: end,
                 builder: found[last].builder)
         }
-        return try makeSegment(at: verdict.nextIndex, verdict.nextOffset)
+        let segment = try makeSegment(at: verdict.nextIndex, verdict.nextOffset)
+        if isDamaged, settings.isMended {
+            // The next start would take the new store for a sound log without members.
+            try remove(name: SegmentName.store(verdict.nextOffset))
+            try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
+        }
+        return segment
     }
 }
