@@ -137,7 +137,7 @@ package final class MajorityRecovery {
         without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Remains>
     ) throws(Fault) {
         let view = context.view
-        guard !view.controllers.isEmpty else {
+        guard !view.controllers.isEmpty, !metadata.lacksEvents else {
             throw Fault(
                 .unreachable, "server \(view.own) has not received the cluster's state yet",
                 hint: "Ask another server.")

@@ -115,6 +115,9 @@ package final class ControlNode {
     /// The offset of the next record of the metadata log to apply.
     package var nextOffset: Offset { metadata.next }
 
+    /// Whether the metadata log here begins between two snapshots, and the next one has not come yet.
+    package var lacksEvents: Bool { metadata.lacksEvents }
+
     /// Whether the server has no other servers, which could know that its data is outdated.
     package var isAlone: Bool { context.state.servers.count < 2 && !metadata.lacksEvents }
 

@@ -105,6 +105,7 @@ final class ClusterOperator {
             && numbers == world.running.map(\.number).sorted()
             && world.running.allSatisfy { process in
                 process.isReady && !process.coordinators.isMoving
+                    && process.control.node?.lacksEvents == false
                     && process.shard.host?.repairs.failures.isEmpty == true
                     && process.control.node?.view.state.servers.map(\.number) == numbers
             }
