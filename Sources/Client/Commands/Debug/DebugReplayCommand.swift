@@ -11,7 +11,7 @@ struct DebugReplayCommand: Verb {
         abstract: "Write the records of the write-ahead log to their segments, after a crash.",
         usage: "cordwood debug replay DIR",
         discussion: examples(
-            "cordwood debug replay /var/lib/cordwood",
+            "cordwood debug replay /var/lib/cordwood", "cordwood debug replay ./.cordwood-dev",
             """
             A server does this when it starts. Use the command before you copy a partition's folder \
             or start an earlier release. Exits with status 6 if acknowledged records are damaged.
