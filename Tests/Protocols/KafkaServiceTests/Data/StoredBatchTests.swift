@@ -123,7 +123,10 @@ struct StoredBatchTests {
     func producerIDs() async throws {
         let disk = SimulatedFileSystem()
         let fixture = try AdminFixture(disk)
-        disk.faults.capacity = disk.usedSpace
+        // Not by its capacity: the zeros behind the metadata log's last frame may have room.
+        var plan = FaultPlan()
+        (plan.room, plan.pathPart) = (.always, ".store")
+        disk.faults = plan
         var request = InitProducerIdRequest()
         request.transactionalId = nil
         let full: InitProducerIdResponse = try await fixture.call(request, version: 4) {
