@@ -40,9 +40,9 @@ struct ManyPartitionsTests {
     }
 
     /// Returns a disk as a kill leaves it, with a record in each partition.
-    private func killed(isVouched: Bool) async throws -> SimulatedFileSystem {
+    private func killed(isVouched: Bool, walBytes: Int = 0) async throws -> SimulatedFileSystem {
         let disk = SimulatedFileSystem()
-        let broker = try BrokerFixture.open(disk)
+        let broker = try BrokerFixture.open(disk) { $0.walBytes = walBytes }
         _ = try await broker.createTopic("logs", partitionCount: Self.count, settings: [:])
         for number in 0..<Self.count {
             _ = try await broker.partition("logs", number).append(BrokerFixture.batch(0..<1))
@@ -72,7 +72,7 @@ struct ManyPartitionsTests {
     func vouched() async throws {
         let disk = try await killed(isVouched: true)
         var calls = Calls.begin(disk)
-        let broker = try BrokerFixture.open(disk)
+        let broker = try BrokerFixture.open(disk) { $0.walBytes = 0 }
         try await check(broker)
         let start = calls.next(disk)
         #expect(start.syncs < Self.count + 30)
@@ -92,12 +92,27 @@ struct ManyPartitionsTests {
         let disk = try await killed(isVouched: false)
         try disk.remove("/data/" + HardStateJournal.name)
         var calls = Calls.begin(disk)
-        let broker = try BrokerFixture.open(disk)
+        let broker = try BrokerFixture.open(disk) { $0.walBytes = 0 }
         try await check(broker)
         let start = calls.next(disk)
         #expect(start.syncs < 3 * Self.count + 30)
         #expect(start.renames < Self.count + 10)
         await broker.close()
+    }
+
+    @Test("start with two more syncs each for a write-ahead log, and end with at most one")
+    func replayed() async throws {
+        let size = 4 << 20
+        let disk = try await killed(isVouched: true, walBytes: size)
+        var calls = Calls.begin(disk)
+        let broker = try BrokerFixture.open(disk) { $0.walBytes = size }
+        try await check(broker)
+        await broker.close()
+        // The log's own files take about 40 syncs, before or after the partitions are led.
+        let both = calls.next(disk)
+        #expect(both.syncs < 4 * Self.count + 30 + 20 + 40)
+        #expect(both.renames < 20)
+        #expect(try disk.status(of: "/data/wal") == nil)
     }
 
     @Test("are made with four syncs each and no renames")
