@@ -57,7 +57,7 @@ package struct WALFolder: Sendable {
         // Only a manifest that can be read is overwritten, which needs no space.
         if let found = try? openManifest(.readWrite) {
             (file, manifest.revision) = (found.file, found.content.revision + 1)
-            try manifest.write(to: file)
+            try manifest.write(to: file, last: found.content.slot)
         } else {
             try replace(manifestPath) { file throws(FileError) in try manifest.write(to: file) }
             file = try fileSystem.open(manifestPath, .readWrite)

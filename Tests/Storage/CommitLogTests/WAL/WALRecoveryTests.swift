@@ -149,6 +149,19 @@ struct WALRecoveryTests {
         #expect(try crashed.missingCounts() == [0, 0, 0])
     }
 
+    @Test("overwrites the only sound slot of the manifest last", arguments: [9, 4105])
+    func soundSlotLast(position: Int) throws {
+        let crashed = try Crashed()
+        let (disk, folder) = (crashed.harness.disk, crashed.harness.folder)
+        disk.flipBit(folder.manifestPath, at: position)
+        var plan = FaultPlan()
+        (plan.write, plan.pathPart) = (.onCall(1), "manifest")
+        disk.faults = plan
+        #expect(throws: FileError.self) { try crashed.harness.recover() }
+        try crashed.harness.recover()
+        #expect(try crashed.missingCounts() == [0, 0, 0])
+    }
+
     @Test("can be looked at without changing a file")
     func view() throws {
         let crashed = try Crashed()

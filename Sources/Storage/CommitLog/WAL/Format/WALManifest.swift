@@ -30,9 +30,13 @@ struct WALManifest: Sendable, Equatable {
     var firstSequence: UInt64 = 0
     var fileSize = 0
     var files: [Entry] = []
+    /// The slot that it was read from.
+    var slot = 1
 
     /// Writes and syncs both slots in turn.
-    func write(to file: any File) throws(FileError) {
+    ///
+    /// - Parameter last: A slot that is known to be sound; a crash may have torn the other one.
+    func write(to file: any File, last: Int = 1) throws(FileError) {
         var bytes: [UInt8] = []
         bytes.appendBigEndian(Self.magic)
         bytes.appendBigEndian(Self.version)
@@ -46,7 +50,7 @@ struct WALManifest: Sendable, Equatable {
         }
         bytes += repeatElement(0, count: Self.slotSize - 4 - bytes.count)
         bytes.appendBigEndian(CRC32C.checksum(bytes))
-        for slot in 0..<2 {
+        for slot in [1 - last, last] {
             try file.write(bytes, at: UInt64(slot * Self.slotSize))
             try file.sync()
         }
@@ -67,8 +71,10 @@ struct WALManifest: Sendable, Equatable {
             guard stated == version else {
                 throw .unsupportedFormat(path: file.path, version: Int(stated))
             }
-            guard let manifest = try? decode(&reader), manifest.revision >= found?.revision ?? 0
+            guard var manifest = try? decode(&reader),
+                found.map({ manifest.revision > $0.revision }) ?? true
             else { continue }
+            manifest.slot = slot
             found = manifest
         }
         return found
