@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Power cuts and device errors while appends are acknowledged through the write-ahead log."""
 
+import contextlib
 import os
+import subprocess
 import time
 
 import pytest
@@ -70,8 +72,10 @@ def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_se
     inodes = {path: path.stat().st_ino for path in stores}
     if fails:
         faulty_disk.fail()
-        lost = [path for path in stores if not is_synced(path)]
+        for path in stores:
+            sync_in_vain(path)
         faulty_disk.heal()
+        lost = [path for path in stores if values[-1] not in read_from_device(path)]
         assert lost, "all was flushed already"
     server.start()
     assert REPLAYED in server.log()
@@ -91,13 +95,12 @@ def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_se
     assert server.stop() == 0
 
 
-def is_synced(path):
+def sync_in_vain(path):
     """Syncs a file, which consumes the error that the kernel reports only once."""
-    descriptor = os.open(path, os.O_RDWR)
-    try:
-        os.fsync(descriptor)
-        return True
-    except OSError:
-        return False
-    finally:
-        os.close(descriptor)
+    with open(path, "r+b") as file, contextlib.suppress(OSError):
+        os.fsync(file)
+
+
+def read_from_device(path):
+    return subprocess.run(["dd", f"if={path}", "iflag=direct", "bs=1M", "status=none"],
+                          capture_output=True, check=True).stdout
