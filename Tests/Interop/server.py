@@ -9,7 +9,7 @@ import subprocess
 import time
 
 ADDRESS = r"\W+?((?:[\d.]+|\[[^\]]+\]):[1-9]\d*)"
-READY = re.compile(rf"listening\b[^\n]*?\baddress{ADDRESS}")
+READY = re.compile(rf"listening\b[^\n]*?\baddress{ADDRESS}[^\n]*\n")
 KAFKA_READY = re.compile(rf"kafka{ADDRESS}")
 GOSSIP_READY = re.compile(rf"listening\b[^\n]*?\bgossip{ADDRESS}")
 ADMIN_READY = re.compile(rf"listening\b[^\n]*?\badmin{ADDRESS}")
