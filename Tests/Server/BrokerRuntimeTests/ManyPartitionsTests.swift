@@ -118,7 +118,8 @@ struct ManyPartitionsTests {
     @Test("are made with four syncs each and no renames")
     func creation() async throws {
         let disk = SimulatedFileSystem()
-        let broker = try BrokerFixture.open(disk)
+        // The files of a write-ahead log would be made meanwhile.
+        let broker = try BrokerFixture.open(disk) { $0.walBytes = 0 }
         var calls = Calls.begin(disk)
         _ = try await broker.createTopic("logs", partitionCount: Self.count, settings: [:])
         let made = calls.next(disk)
