@@ -33,7 +33,7 @@ long cordwood_pread_cached(int descriptor, void *buffer, size_t count, int64_t p
 #ifdef STATX_DIOALIGN
 enum { direct_alignment = 4096 };
 
-static int reads_directly(int descriptor) {
+int cordwood_allows_direct(int descriptor) {
     struct statfs system;
     struct statx file;
     return fstatfs(descriptor, &system) == 0 &&
@@ -43,8 +43,12 @@ static int reads_directly(int descriptor) {
            file.stx_dio_offset_align <= direct_alignment;
 }
 
+int cordwood_set_direct(int descriptor, int is_direct) {
+    return fcntl(descriptor, F_SETFL, O_NONBLOCK | (is_direct ? O_DIRECT : 0));
+}
+
 long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position) {
-    if (position < 0 || !reads_directly(descriptor)) return -1;
+    if (position < 0 || !cordwood_allows_direct(descriptor)) return -1;
     // The flag would affect all users of the descriptor, so the file is opened again.
     char path[32];
     snprintf(path, sizeof path, "/proc/self/fd/%d", descriptor);
@@ -64,6 +68,16 @@ long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t p
     return found;
 }
 #else
+int cordwood_allows_direct(int descriptor) {
+    (void)descriptor;
+    return 0;
+}
+
+int cordwood_set_direct(int descriptor, int is_direct) {
+    (void)descriptor, (void)is_direct;
+    return 0;
+}
+
 long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position) {
     (void)descriptor, (void)buffer, (void)count, (void)position;
     return -1;

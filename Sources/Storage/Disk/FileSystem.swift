@@ -79,6 +79,11 @@ public protocol File: AnyObject, Sendable {
     /// After an error, any part of them may be in the file.
     func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError)
 
+    /// Writes whole blocks of 4 KiB at a multiple of that, bypassing the page cache where that is safe.
+    ///
+    /// They still need a ``sync()``. No other call may read or write the file meanwhile.
+    func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError)
+
     /// Sets the file's length by truncating it or appending zeros.
     func truncate(to size: UInt64) throws(FileError)
 
@@ -98,6 +103,10 @@ public protocol File: AnyObject, Sendable {
 }
 
 extension File {
+    public func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError) {
+        try write(bytes, at: position)
+    }
+
     public func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? { nil }
 
     public var isInPlace: Bool { true }

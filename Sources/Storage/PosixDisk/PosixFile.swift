@@ -74,6 +74,10 @@ final class PosixFile: File {
     private let owner: DescriptorOwner
     /// Held during a sync: of two at once, the kernel reports a lost write to only one.
     private let syncing = Mutex(())
+    /// Whether blocks can bypass the page cache; `nil` before the first ones.
+    private let allowsDirect = Mutex<Bool?>(nil)
+
+    private static let blockSize = 4096
 
     var path: String { descriptor.path }
 
@@ -127,6 +131,23 @@ final class PosixFile: File {
     func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError) {
         try owner.writing(descriptor) { number throws(FileError) in
             try SystemCall.write(number, pieces, at: position, path)
+        }
+    }
+
+    func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError) {
+        let aligned = UnsafeMutableRawBufferPointer.allocate(
+            byteCount: bytes.count, alignment: Self.blockSize)
+        defer { aligned.deallocate() }
+        bytes.withUnsafeBytes { aligned.copyMemory(from: $0) }
+        try owner.writing(descriptor) { number throws(FileError) in
+            let isAllowed = allowsDirect.withLock { known in
+                if known == nil { known = cordwood_allows_direct(number) != 0 }
+                return known == true
+            }
+            let isDirect = isAllowed && cordwood_set_direct(number, 1) == 0
+            // Removing the flag from an open descriptor cannot fail.
+            defer { if isDirect { cordwood_set_direct(number, 0) } }
+            try SystemCall.write(number, [UnsafeRawBufferPointer(aligned)], at: position, path)
         }
     }
 

@@ -16,6 +16,12 @@ long cordwood_pread_cached(int descriptor, void *buffer, size_t count, int64_t p
 // the kernel confirms that it would not fall back to the page cache.
 long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t position);
 
+// Whether a file is on ext4 or XFS, and the kernel confirms that O_DIRECT takes blocks of 4 KiB.
+int cordwood_allows_direct(int descriptor);
+
+// Makes reads and writes of a descriptor bypass the page cache, or use it again; returns like fcntl.
+int cordwood_set_direct(int descriptor, int is_direct);
+
 // Writes all data of the file system that contains an open file, and waits for completion.
 int cordwood_syncfs(int descriptor);
 
