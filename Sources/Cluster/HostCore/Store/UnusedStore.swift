@@ -35,14 +35,14 @@ package struct UnusedStore {
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
-                try !directory.wal.exists, let events = try events()
+                let events = try events(), let replayed = try replayedFiles()
             else { return false }
             var use = StoreUse(of: store, bookTopic: bookTopic)
             for event in events { use.add(event) }
             let (folders, strays) = try directory.partitions()
             guard !use.isUsed, strays.isEmpty else { return false }
             return try folders.allSatisfy { folder in
-                let log = try soundLog(in: directory.path(of: folder))
+                let log = try soundLog(in: directory.path(of: folder), on: replayed)
                 return log?.recordCount == 0 && log?.endOffset == 0
             }
         } catch {
@@ -51,8 +51,18 @@ package struct UnusedStore {
         }
     }
 
+    /// The files as a replay of the write-ahead log would leave them; `nil` if it has lost records.
+    private func replayedFiles() throws -> ReplayedView? {
+        let isExpected = try HardStateJournal.expectsWAL(in: directory.path, on: files)
+        let recovery = try WALRecovery(directory.wal, isExpected: isExpected)
+        let view = try ReplayedView(recovery)
+        return recovery.loss == nil && view.losses.isEmpty ? view : nil
+    }
+
     /// The extent of a small log; `nil` if it is large or damaged, or has removed records.
-    private func soundLog(in folder: String) throws -> (recordCount: Int, endOffset: Int64)? {
+    private func soundLog(in folder: String, on files: any FileSystem) throws -> (
+        recordCount: Int, endOffset: Int64
+    )? {
         let names = try files.list(folder)
         if names.isEmpty { return (0, 0) }
         for name in names {
@@ -68,7 +78,7 @@ package struct UnusedStore {
 
     /// All events of the metadata log, committed or not; `nil` if any may be missing.
     private func events() throws -> [ClusterEvent]? {
-        guard let log = try soundLog(in: directory.metadata) else { return nil }
+        guard let log = try soundLog(in: directory.metadata, on: files) else { return nil }
         var events: [ClusterEvent] = []
         for name in try files.list(directory.metadata) where name.hasSuffix(".store") {
             let path = directory.metadata + "/" + name
@@ -116,6 +126,7 @@ package struct UnusedStore {
             where name.hasPrefix(HardStateJournal.name) || name == DataDirectory.arrivalsName {
                 try files.remove(directory.path + "/" + name)
             }
+            try directory.wal.remove()
             // The directory holds no format of a later level any more.
             try LineFile(StoreMark.fileName, in: directory.path, on: files)
                 .write(StoreMark(id: directory.storeID).lines)

@@ -5,6 +5,7 @@ import ClusterCore
 import Disk
 import Faults
 import SimulatedDisk
+import TestSupport
 import Testing
 
 @Suite("An unused store")
@@ -30,6 +31,27 @@ struct UnusedStoreTests {
         #expect(disk.mutatingCalls == calls)
         try disk.open("/data/meta/00000000000000000000.store", .readWrite).truncate(to: 100)
         #expect(!store.isUnused(bookTopic: "default"))
+    }
+
+    @Test(
+        "is judged by the records in the write-ahead log of a killed server",
+        arguments: [false, true])
+    func writeAheadLog(hasRecord: Bool) async throws {
+        let live = SimulatedFileSystem()
+        let broker = try BrokerFixture.open(live) { $0.walBytes = 4 << 20 }
+        _ = try await broker.createTopic("default", partitionCount: 4, settings: [:])
+        try await eventually("there is a write-ahead log") {
+            try live.status(of: "/data/wal/manifest") != nil
+        }
+        if hasRecord {
+            _ = try await broker.partition("default", 3).append(BrokerFixture.batch(0..<1))
+        }
+        let disk = live.copy(seed: 1)
+        await broker.close()
+        let store = try ServerStore("/data", on: disk)
+        #expect(store.isUnused(bookTopic: "default") == !hasRecord)
+        try store.reset()
+        #expect(try disk.status(of: "/data/wal") == nil)
     }
 
     @Test("is whole or new after a power cut at any step of its reset")
