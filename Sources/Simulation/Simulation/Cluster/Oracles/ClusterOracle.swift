@@ -210,6 +210,12 @@ struct ClusterOracle {
         try begin(slot, at: start, members: members)
     }
 
+    /// Records that an only voter, which commits its log when it opens, has removed entries at once.
+    mutating func commitsAlone(_ slot: Int, upTo index: LogIndex, in term: Term) throws(Violation) {
+        guard index > committedIndex, index <= logs[slot].lastIndex else { return }
+        try extendCommitted(by: slot, upTo: index, in: term)
+    }
+
     /// Checks a restarted node, after all entries on its disk were recorded.
     ///
     /// - Parameter isOnlyVoter: Whether the node is its group's only voter. It then knows that all of

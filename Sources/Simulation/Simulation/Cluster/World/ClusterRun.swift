@@ -321,11 +321,12 @@ struct ClusterRun<Node: SimulatedNode> {
         }
         let start = try slots[slot].node.logStart()
         let before = oracle.logs[slot]
-        try oracle.restarts(slot, at: start, members: startMembers(slot, at: start))
-        try readNew(slot)
         let state = slots[slot].node.state
         let members = slots[slot].node.configuration
         let isOnlyVoter = members.voters == [slots[slot].node.id] && !members.isJoint
+        if isOnlyVoter { try oracle.commitsAlone(slot, upTo: start.index, in: state.term) }
+        try oracle.restarts(slot, at: start, members: startMembers(slot, at: start))
+        try readNew(slot)
         try oracle.restarted(slot, state, isOnlyVoter: isOnlyVoter, before: before)
         if state.lastIndex < before.lastIndex { marks.insert(.unsyncedEntriesLost) }
         oracle.logs[slot].configuration = slots[slot].node.configuration
