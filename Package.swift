@@ -151,9 +151,10 @@ let package = Package(
         module("Base/Bytes", ["CChecksum"], settings: pure),
         module("Base/Positions", settings: pure),
         module("Base/Faults", settings: pure),
+        module("Base/Sharing", settings: pure),
         module("Base/Records", ["Positions", "Bytes"], settings: pure),
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
-        module("Base/Threading", ["Faults", deque]),
+        module("Base/Threading", ["Sharing", "Faults", deque]),
         module("Base/Sockets", [nioCore, logging]),
         .target(name: "CX509", dependencies: [tls], path: "Sources/Base/CX509"),
         module(
@@ -168,13 +169,15 @@ let package = Package(
         module("Storage/Disk", settings: pure),
         module("Storage/PosixDisk", ["Disk", "CSystemCalls"]),
         module("Storage/SimulatedDisk", ["Disk", "Bytes"]),
-        module("Storage/CommitLog", ["Disk", "Compression", "Records", "Bytes"], settings: pure),
+        module(
+            "Storage/CommitLog", ["Disk", "Compression", "Records", "Sharing", "Bytes"],
+            settings: pure),
 
         // Raft, and replicas of a log.
         module("Consensus/RaftCore", ["Positions", "Bytes", deque], settings: pure),
         module(
             "Consensus/Replication",
-            ["RaftCore", "CommitLog", "Disk", "Records", "Bytes", deque], settings: pure),
+            ["RaftCore", "CommitLog", "Disk", "Records", "Sharing", "Bytes", deque], settings: pure),
         module(
             "Consensus/Peers",
             [
@@ -223,7 +226,8 @@ let package = Package(
             "Server/PartitionRuntime",
             [
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
-                "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
+                "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Sharing", "Bytes", deque,
+                logging,
             ]),
         module(
             "Server/Coordinators",
@@ -232,9 +236,14 @@ let package = Package(
                 "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", deque,
                 logging,
             ]),
+        module("Server/Members", ["ClusterCore", "Faults"]),
+        module(
+            "Server/Callers",
+            ["PartitionRuntime", "ClusterCore", "AccessCore", "Records", "Faults", deque]),
         module(
             "Server/BrokerRuntime",
             [
+                "Callers", "Members",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
@@ -379,7 +388,7 @@ let package = Package(
                 "TestSupport", "Encryption", "Faults", "Sockets", nioCore, nioEmbedded, nioPosix,
                 tls, certificates, asn1, logging,
             ]),
-        tests("Base/ThreadingTests", ["Threading", "Faults", deque]),
+        tests("Base/ThreadingTests", ["Threading", "Sharing", "Faults", deque]),
         tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk", "Disk"]),
         tests(
             "Storage/CommitLogTests",
@@ -494,7 +503,7 @@ let package = Package(
             "Client/CordwoodClientTests",
             [
                 "CordwoodTesting", "CordwoodClient", "LogAPI", "Records", "Faults", "Bytes",
-                grpcCore, grpcTransport, grpcProtobuf, logging,
+                grpcCore, grpcTransport, grpcProtobuf, nioCore, nioEmbedded, logging,
             ]),
         tests("Client/CordwoodTestingTests", ["CordwoodTesting", "CordwoodClient", logging]),
         tests(

@@ -21,7 +21,7 @@ SERVERS = 3
 
 
 class Host(Server):
-    """A host and its server, which keeps its program and its settings over all starts."""
+    """A host and its server, which keeps its program and its settings, but for its log shards."""
 
     def __init__(self, number, binary, directory, network, disk):
         super().__init__(binary, directory / f"server-{number}")
@@ -54,6 +54,10 @@ class Host(Server):
         shutil.rmtree(self.data, ignore_errors=True)
         self.names += 1
         self.settings["node.id"] = f"server-{self.number}" + "abcdefghijklmnopqrstuvwxyz"[self.names - 1]
+
+    def launch(self):
+        self.settings["log.shards"] = (1, 2, 5)[(self.number + self.starts) % 3]
+        return super().launch()
 
     def _wrapper(self):
         return [*self.network.hosts[self.number].enter(), *super()._wrapper(), *self.clock.wrapper()]

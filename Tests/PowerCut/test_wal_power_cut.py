@@ -22,7 +22,7 @@ def is_in_wal(disk, value):
 
 def test_nothing_acknowledged_is_lost_by_power_cuts(disk, make_server, chance):
     # Small files and segments, so that cuts also hit recycled files and rolls.
-    server = make_server(disk, {"wal.size": "4MiB"})
+    server = make_server(disk, {"wal.size": "4MiB", "log.shards": 2})
     Client(server.channel()).create(TOPIC, partitions=len(PLACES), segment_bytes=1 << 20)
     ledger = Ledger()
     for life in range(CUTS):

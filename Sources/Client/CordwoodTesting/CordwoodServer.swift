@@ -100,6 +100,7 @@ private func testSettings(
     // Test servers form no cluster; setting `gossip.bind` turns gossip on.
     defaults.gossip.bind = nil
     defaults.listen.threads = 1
+    defaults.disk.shardCount = 1
     defaults.disk.lowBytes = 0
     defaults.disk.criticalBytes = 0
     defaults.disk.reserveBytes = 0

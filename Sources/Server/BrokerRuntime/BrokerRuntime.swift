@@ -7,10 +7,11 @@
 //          └────────▶ Catalog ─▶ Partition ◀── ReplicaManager ◀────┘
 //
 // `Broker` opens and closes all of them. The `Catalog` finds topics and partitions by name. `Peers/`
-// routes the calls between servers, `Servers/` holds the registry of cluster members and the interface
-// to gossip, and `Clients/` lists the connected clients.
+// routes the calls between servers.
 
+@_exported public import Callers
 @_exported public import ControlCore
 @_exported public import Coordinators
 @_exported public import HostCore
+@_exported public import Members
 @_exported public import PartitionRuntime

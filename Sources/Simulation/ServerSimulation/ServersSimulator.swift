@@ -8,6 +8,8 @@ public struct ServersOptions: RunOptions {
     public var serverCount: Int?
     /// Whether the seed may give the servers a write-ahead log.
     public var allowsWAL = true
+    /// The log shards of each server; 1, 2 or 5, drawn from the seed, if `nil`.
+    public var shardCount: Int?
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -30,6 +32,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case metadataDamaged, groupLogDamaged, rangeRepaired, replicaRebuilt, metadataRebuilt
     case storeReplaced, healthProbed
     case walBatch, walFlush, walReplayed, walFailed, walDamaged
+    case shardCountChanged, shardHung
 }
 
 /// The result of a run.

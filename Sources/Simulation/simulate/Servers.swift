@@ -34,6 +34,9 @@ struct Servers: ParsableCommand {
         help: "Numbers of acts to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
     var leaveOut = FaultNumbers()
 
+    @Option(help: "The log shards of each server, 1 to 8; drawn at each start if left out.")
+    var shards: Int?
+
     @Flag(help: "Give no server a write-ahead log.")
     var noWal = false
 
@@ -54,6 +57,9 @@ struct Servers: ParsableCommand {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
         }
+        guard shards.map((1...8).contains) ?? true else {
+            throw ValidationError("--shards must be 1 to 8")
+        }
     }
 
     func run() throws { try runSeeds() }
@@ -66,12 +72,14 @@ extension Servers: SeededCommand {
 
     var arguments: [String] {
         ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) + (noWal ? ["--no-wal"] : [])
+            + (shards.map { ["--shards", "\($0)"] } ?? [])
     }
 
     var options: [ServersOptions] {
         var options = ServersOptions()
         options.serverCount = servers
         options.allowsWAL = !noWal
+        options.shardCount = shards
         options.leftOut = leaveOut.numbers
         return [options]
     }

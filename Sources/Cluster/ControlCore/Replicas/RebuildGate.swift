@@ -12,8 +12,11 @@ internal import Replication
 /// count on each other.
 final class RebuildGate {
     private let context: ControlContext
-    /// The latest report of the replicas.
-    private var unsound: [UnsoundReplica] = []
+    /// Milliseconds after which a replica that is not reported again counts as sound.
+    private static let reportAge: Int64 = 3000
+
+    /// The latest report of each replica; each shard reports its own.
+    private var unsound: [GroupID: (isStopped: Bool, time: Int64)] = [:]
     /// The servers whose report is awaited.
     private var asked: Set<UInt32> = []
 
@@ -21,7 +24,9 @@ final class RebuildGate {
 
     /// Asks the servers that may lead the groups; the replicas report again until they are rebuilt.
     func submit(_ replicas: [UnsoundReplica]) {
-        unsound = replicas
+        let now = context.now.milliseconds
+        unsound = unsound.filter { now - $0.value.time < Self.reportAge }
+        for replica in replicas { unsound[replica.group] = (replica.isStopped, now) }
         let servers = replicas.flatMap { replica -> [UInt32] in
             let servers =
                 context.state.placement(of: replica.group)?.replicas.map(\.server)
@@ -40,11 +45,10 @@ final class RebuildGate {
 
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
-        let wanted = Dictionary(unsound.map { ($0.group, $0.isStopped) }) { $1 }
         var (stopping, rebuilding): ([GroupID], [GroupID]) = ([], [])
         for leadership in report.leaderships {
             let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
-            guard let isStopped = wanted[group] else { continue }
+            guard let isStopped = unsound[group]?.isStopped else { continue }
             let voters = leadership.followers.filter(\.isVoter)
             let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
             guard 2 * others > voters.count + 1 else { continue }

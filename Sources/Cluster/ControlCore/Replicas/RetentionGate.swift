@@ -14,6 +14,8 @@ final class RetentionGate {
     private let context: ControlContext
     private let proposals: Proposals
     private var isWaiting = false
+    /// The records for the next confirmation: a running one began too early for them.
+    private var submitted: [GroupID: ExpiredRecords] = [:]
     private var failureCount = 0
 
     init(_ context: ControlContext, _ proposals: Proposals) {
@@ -25,11 +27,17 @@ final class RetentionGate {
     ///
     /// Records that do not pass are submitted again by the next retention check.
     func submit(_ expired: [ExpiredRecords]) {
-        // A running confirmation began too early for these records.
-        guard !isWaiting else { return }
-        isWaiting = true
+        for records in expired { submitted[records.group] = records }
+        confirm()
+    }
+
+    private func confirm() {
+        guard !isWaiting, !submitted.isEmpty else { return }
+        let expired = submitted.values.sorted { $0.group < $1.group }
+        (isWaiting, submitted) = (true, [:])
         proposals.catchUp { [self] result in
             isWaiting = false
+            defer { confirm() }
             switch result {
             case .success:
                 guard context.view.knownClocks(at: context.now.milliseconds) != nil else { return }

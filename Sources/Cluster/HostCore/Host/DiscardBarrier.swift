@@ -5,6 +5,16 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
+/// The terms on which replicas may be released and their folders removed.
+package enum DiscardPermit: Sendable {
+    /// The events that justify it survive a crash.
+    case granted
+    /// They may not, because the disk is full. Folders are removed to make room, and votes stay.
+    case forced
+    /// They cannot be made durable at present, so votes and folders stay.
+    case withheld
+}
+
 /// Holds the discarding of a replica back until the events that justify it survive a crash.
 ///
 /// A server starts with the events that its journal records as committed, which may be fewer than it had
@@ -15,38 +25,30 @@ struct DiscardBarrier {
     private var needed: LogIndex?
     /// The length of the journal once it had a record of that entry.
     private var recordCount: UInt64?
-    /// Whether the last wait has ended without the record, because the disk is full.
-    private(set) var wasForced = false
 
-    /// Returns whether the wait is over, and the next call begins another; otherwise asks for the record.
-    mutating func isPassed(at node: ReplicaNode) -> Bool {
-        guard isDurable(at: node) else { return false }
+    /// Returns a permit once the wait is over, and the next call begins another; otherwise asks for the
+    /// record.
+    mutating func pass(at node: ReplicaNode) -> DiscardPermit? {
+        guard let permit = decide(at: node) else { return nil }
         (needed, recordCount) = (nil, nil)
-        return true
+        return permit
     }
 
-    /// The replica of the metadata log; `nil` while it cannot make the applied events durable.
-    static func metadata(at node: ReplicaNode) -> Replica? {
-        guard node.journal.failure == nil else { return nil }
-        return node.replica(of: .metadata).flatMap {
-            $0.log.failure == nil && !$0.raft.isRebuilding ? $0 : nil
-        }
-    }
-
-    private mutating func isDurable(at node: ReplicaNode) -> Bool {
-        let journal = node.journal
-        wasForced = false
-        guard let metadata = Self.metadata(at: node) else { return true }
+    private mutating func decide(at node: ReplicaNode) -> DiscardPermit? {
+        guard node.journalFailure == nil, let metadata = node.replica(of: .metadata),
+            metadata.log.failure == nil, !metadata.raft.isRebuilding
+        else { return .withheld }
         let commit = needed ?? metadata.raft.commit
         needed = commit
-        guard journal.record(of: .metadata)?.commit ?? .zero >= commit else {
-            // On a full disk, the removal of folders may be the only way to make room.
-            wasForced = !node.recordCommit(commit, of: metadata)
-            return wasForced
+        guard node.journalRecord(of: .metadata)?.commit ?? .zero >= commit else {
+            return node.recordCommit(commit, of: metadata) ? nil : .forced
         }
-        let count = recordCount ?? journal.count
-        recordCount = count
+        let (count, syncedCount) = node.commons.journal.with { ($0.count, $0.syncedCount) }
+        let wanted = recordCount ?? count
+        recordCount = wanted
         // A compaction shortens the journal.
-        return journal.syncedCount >= min(count, journal.count)
+        if syncedCount >= min(wanted, count) { return .granted }
+        node.syncJournal()
+        return nil
     }
 }

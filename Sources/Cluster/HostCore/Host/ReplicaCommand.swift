@@ -15,7 +15,7 @@ package enum ReplicaCommand: Sendable {
     case open([ReplicaSpec], areNew: Bool)
     /// Close replicas for good and forget their votes; their files are not touched afterwards.
     ///
-    /// Like a removal, it waits for ``ReplicaHost/mayDiscard()``.
+    /// Like a removal, it waits for ``ReplicaHost/permitDiscard()``.
     case release([GroupID], because: Fault)
     /// Remove folders in the background.
     case remove([ReplicaFolder])

@@ -27,7 +27,7 @@ package final class ReplicaHost {
     private var reports: [ReplicaReport] = []
     /// `nil` without a cluster: the only replica of the metadata log commits all of it at a start.
     private var barrier: DiscardBarrier?
-    /// The folders that were not removed while ``keepsReleased`` held.
+    /// The folders whose removal was not permitted.
     private var kept: [ReplicaFolder] = []
     /// Whether the voters of the metadata log wait to be reported until its rebuild ends.
     private var owesMembers = false
@@ -54,24 +54,25 @@ package final class ReplicaHost {
         repairs.add(replica)
     }
 
-    /// Whether the owner may perform its next ``ReplicaCommand/release(_:because:)`` or
-    /// ``ReplicaCommand/remove(_:)`` now; otherwise it asks again after each sync.
-    package func mayDiscard() -> Bool { barrier?.isPassed(at: node) ?? true }
-
-    /// Whether released replicas keep their votes and folders, because the events that have released
-    /// them cannot be made durable at present.
-    package var keepsReleased: Bool { barrier != nil && DiscardBarrier.metadata(at: node) == nil }
+    /// The permit for the next ``ReplicaCommand/release(_:because:)`` or ``ReplicaCommand/remove(_:)``,
+    /// in whichever shard; `nil` if the owner has to ask again after each sync.
+    ///
+    /// Only the host with the metadata log is asked.
+    package func permitDiscard() -> DiscardPermit? {
+        barrier == nil ? .granted : barrier?.pass(at: node)
+    }
 
     /// Returns the folders that the owner may remove now, and keeps the others for ``takeKept()``.
-    package func filterRemovable(_ folders: [ReplicaFolder]) -> [ReplicaFolder] {
-        guard keepsReleased else { return folders }
+    package func filterRemovable(_ folders: [ReplicaFolder], by permit: DiscardPermit)
+        -> [ReplicaFolder]
+    {
+        guard permit == .withheld else { return folders }
         kept += folders
         return []
     }
 
     /// Removes and returns the folders whose removal the owner should order again.
     package func takeKept() -> [ReplicaFolder] {
-        guard !kept.isEmpty, !keepsReleased else { return [] }
         defer { kept = [] }
         return kept
     }
@@ -86,11 +87,10 @@ package final class ReplicaHost {
         node.writeAheadLog?.holdsRecords(ofLogIn: spec.path(in: directory)) != true
     }
 
-    /// Removes a replica; if `forgetting`, also its term and vote.
-    package func remove(_ group: GroupID, forgetting: Bool) {
+    /// Removes a replica; also its term and vote, if it is discarded and the permit allows that.
+    package func remove(_ group: GroupID, discardingBy permit: DiscardPermit? = nil) {
         // By a vote that stays, a replica that is opened again finds that its records are gone.
-        let keepsVote = keepsReleased || barrier?.wasForced == true
-        node.remove(group, forgetting: forgetting && !keepsVote)
+        node.remove(group, forgetting: permit == .granted)
         names[group] = nil
         steward.remove(group)
         endDeparture(of: group)
@@ -246,7 +246,7 @@ package final class ReplicaHost {
 
     private func noteControl(of replica: Replica?) {
         let leader = replica.flatMap { replica in
-            replica.isReady && replica.log.failure == nil && node.journal.failure == nil
+            replica.isReady && replica.log.failure == nil && node.journalFailure == nil
                 ? (term: replica.raft.term, end: replica.log.highWatermark) : nil
         }
         guard leader?.term != controllingTerm else { return }

@@ -217,7 +217,7 @@ package final class ReplicaRepairs {
     private func state(of group: GroupID) -> UnsoundReplica? {
         guard let found = cases[group], found.flaw != nil, !found.isContradicted,
             !keepsFailing(group),
-            node.journal.failure == nil
+            node.journalFailure == nil
         else { return nil }
         guard let replica = node.replica(of: group) else {
             return found.isUnopened ? UnsoundReplica(group: group, isStopped: true) : nil

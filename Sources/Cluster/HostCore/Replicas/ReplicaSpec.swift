@@ -57,8 +57,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var (hasCopies, hasOtherVoters) = (false, false)
     /// The members that the replica knew before this process set its files aside; `nil` if it has not.
     package var formerMembers: [ReplicaID]?
-    /// The most terms of committed entries that the replica starts with; simulations lower it.
-    package var termsMax = TermHistory.termsMax
+    package var limits = HistoryLimits()
 
     package init(
         group: GroupID, topic: String, content: Content, place: ReplicaPlace, hasPeers: Bool
@@ -257,7 +256,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         settings.leadsFirst = place.voters.first == place.id
         settings.initialTerm = initialTerm
         settings.formerMembers = formerMembers ?? []
-        settings.termsMax = termsMax
+        settings.limits = limits
         settings.raft.rotation = group.low &+ UInt64(group.partition)
         // Each server carries out the changes of the cluster as soon as it knows of them.
         settings.raft.announcesCommits = group == .metadata

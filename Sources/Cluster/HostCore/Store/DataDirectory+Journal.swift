@@ -19,14 +19,15 @@ extension DataDirectory {
     ///
     /// - Parameter setAside: Gets the damage, and the new path of the damaged journal.
     package func openJournal(
-        now: Timestamp, setAside: (HardStateError, String) -> Void
+        now: Timestamp, sizeMax: UInt64 = HardStateJournal.sizeMax,
+        setAside: (HardStateError, String) -> Void
     ) throws(Fault) -> HardStateJournal {
         let membership = try readMembership()
         do throws(HardStateError) {
             if membership?.mayHaveVoted == true {
                 try HardStateJournal.checkVotes(in: path, on: fileSystem)
             }
-            return try HardStateJournal(directory: path, on: fileSystem)
+            return try HardStateJournal(directory: path, on: fileSystem, sizeMax: sizeMax)
         } catch {
             switch error {
             case .file(let error): throw Self.unusable(error)
@@ -42,7 +43,7 @@ extension DataDirectory {
             }
         }
         do throws(HardStateError) {
-            return try HardStateJournal(directory: path, on: fileSystem)
+            return try HardStateJournal(directory: path, on: fileSystem, sizeMax: sizeMax)
         } catch {
             throw Fault(.dataDirectoryUnusable, "\(error)")
         }

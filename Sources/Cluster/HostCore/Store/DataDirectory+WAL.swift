@@ -16,20 +16,18 @@ extension WALFolder {
 
     /// Writes all records to their stores or parks them, and retires the log; blocks.
     ///
-    /// - Parameters:
-    ///   - acceptsLoss: Whether to give up damaged records.
-    ///   - runAll: Runs the replays, in parallel if it can.
+    /// - Parameter runAll: Runs the replays, in parallel if it can.
     /// - Returns: The number of records, and the folders of the parked logs.
     /// - Throws: ``Faults/ErrorCode/dataLoss`` if records of unknown logs may be lost; nothing is
     ///   changed then.
     @discardableResult
     package func recover(
-        expectedBy journal: HardStateJournal, acceptsLoss: Bool = false,
+        expectedBy journal: HardStateJournal,
         runAll: ([LogReplay]) -> [Result<Void, WALError>]
     ) throws(Fault) -> (recordCount: Int, parked: [String]) {
         do throws(WALError) {
             let recovery = try WALRecovery(self, isExpected: journal.expectsWAL)
-            if let loss = recovery.loss, !acceptsLoss { throw loss }
+            if let loss = recovery.loss { throw loss }
             for result in runAll(recovery.replays) { try result.get() }
             do throws(FileError) {
                 return (recovery.recordCount, try journal.retire(self))

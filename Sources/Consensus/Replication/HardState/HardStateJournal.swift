@@ -86,7 +86,7 @@ public final class HardStateJournal {
         let (bytes, count) = content.file(reserve: reserve)
         do throws(FileError) {
             file = try Self.write(bytes, in: directory, on: fileSystem)
-            let result = HardStateTicket(
+            let result = JournalSync(
                 file: file, count: count, isUnnamed: true, directory: directory,
                 fileSystem: fileSystem
             ).run()
@@ -246,14 +246,17 @@ public final class HardStateJournal {
         compactIfLarge()
         guard failure == nil else { return nil }
         ticketIsOut = true
-        return HardStateTicket(
+        let sync = JournalSync(
             file: file, count: count, isUnnamed: isUnnamed, directory: directory,
             fileSystem: fileSystem)
+        return HardStateTicket(work: .file(sync))
     }
 
     /// Completes a sync.
     public func endSync(_ ticket: HardStateTicket, _ result: Result<Void, FileError>) {
-        precondition(ticketIsOut, "no sync was begun")
+        guard ticketIsOut, case .file(let ticket) = ticket.work else {
+            preconditionFailure("no sync was begun")
+        }
         ticketIsOut = false
         guard failure == nil else { return }
         switch result {
@@ -311,31 +314,5 @@ public final class HardStateJournal {
             throw error
         }
         return new
-    }
-}
-
-/// A sync of the journal up to a certain record, which any thread may run.
-public struct HardStateTicket: Sendable {
-    let file: any File
-    let count: UInt64
-    /// Whether to rename the file after the sync.
-    let isUnnamed: Bool
-    let directory: String
-    let fileSystem: any FileSystem
-
-    /// Syncs the file; blocks until the disk is done.
-    public func run() -> Result<Void, FileError> {
-        do throws(FileError) {
-            try file.sync()
-            if isUnnamed {
-                try fileSystem.rename(
-                    directory + "/" + HardStateJournal.newName,
-                    to: directory + "/" + HardStateJournal.name)
-                try fileSystem.syncDirectory(directory)
-            }
-            return .success(())
-        } catch {
-            return .failure(error)
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 internal import DequeModule
 internal import RaftCore
+internal import Sharing
 
 /// Limits the bytes that a node sends to replicas that are being built or are far behind.
 ///
@@ -12,20 +13,21 @@ internal import RaftCore
 ///
 /// Only reads from logs pass it, so it never delays votes, heartbeats and new records.
 struct CopyThrottle {
-    private var bucket: TokenBucket
+    private let bucket: Shared<TokenBucket>
     private var waiting: Deque<EntryRead> = []
 
-    init(bytesPerSecond: Int?) { bucket = TokenBucket(bytesPerSecond: bytesPerSecond) }
+    init(_ bucket: Shared<TokenBucket>) { self.bucket = bucket }
 
-    mutating func setRate(_ bytesPerSecond: Int?, at now: Int64) {
-        bucket.setRate(bytesPerSecond, at: now)
+    func setRate(_ bytesPerSecond: Int?, at now: Int64) {
+        bucket.with { $0.setRate(bytesPerSecond, at: now) }
     }
 
     mutating func add(_ read: EntryRead) { waiting.append(read) }
 
     /// Removes and returns the next read, if it may begin.
     mutating func next(at now: Int64) -> EntryRead? {
-        guard let first = waiting.first, bucket.take(first.request.bytesMax, at: now) else {
+        guard let first = waiting.first, bucket.with({ $0.take(first.request.bytesMax, at: now) })
+        else {
             return nil
         }
         return waiting.popFirst()
@@ -41,13 +43,13 @@ struct CopyThrottle {
     }
 
     /// Counts the bytes that a read has returned instead of the most that it could.
-    mutating func end(_ read: EntryRead, bytes: Int) {
-        bucket.giveBack(read.request.bytesMax - bytes)
+    func end(_ read: EntryRead, bytes: Int) {
+        bucket.with { $0.giveBack(read.request.bytesMax - bytes) }
     }
 
     /// The milliseconds until the next read may begin; `nil` if none waits.
     func delay(at now: Int64) -> Int64? {
-        waiting.first.map { bucket.delay(of: $0.request.bytesMax, at: now) }
+        waiting.first.map { read in bucket.with { $0.delay(of: read.request.bytesMax, at: now) } }
     }
 }
 
@@ -107,7 +109,8 @@ struct TokenBucket {
 
     private mutating func fill(at now: Int64) {
         let elapsed = min(max(0, now - (time ?? now)), Self.elapsedMax)
-        time = now
+        // The turn of another shard may have begun later.
+        time = max(now, time ?? now)
         level = min(1000 * burst, level + Int(elapsed) * (bytesPerSecond ?? 0))
     }
 }

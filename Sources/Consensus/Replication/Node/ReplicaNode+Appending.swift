@@ -70,7 +70,7 @@ extension ReplicaNode {
     /// Outputs the outcomes that are known by now.
     func settle(_ replica: Replica) {
         guard !replica.waiting.isEmpty else { return }
-        let hasFailed = replica.log.failure != nil || journal.failure != nil
+        let hasFailed = replica.log.failure != nil || journalFailure != nil
         var count = 0
         var areCommitted = true
         while let first = replica.waiting.first {

@@ -73,7 +73,8 @@ extension ReplicaNode {
             guard parts.isEmpty else {
                 // The whole file system would include the stores that the write-ahead log flushes slowly.
                 let isWide =
-                    round.isWide && wal.map { !$0.log.hasRecords || $0.log.isClosing } != false
+                    round.isWide
+                    && wal.map { $0.log.isClosing || !$0.log.writer.hasRecords } != false
                 return outputs.append(.sync(SyncRound(parts: parts, isWide: isWide)))
             }
         }
@@ -140,8 +141,16 @@ extension ReplicaNode {
 
     /// Has the journal's file written again from memory, after it was damaged or removed.
     package func rewriteJournal() {
-        journal.wantsRewrite = true
-        scheduler.markDirty(.journal)
+        commons.journal.with { $0.wantsRewrite = true }
+        syncJournal()
+    }
+
+    /// Wants a sync of the journal, with the records of other shards too.
+    package func syncJournal() { scheduler.markDirty(.journal) }
+
+    /// The latest record of a group in the journal.
+    package func journalRecord(of group: GroupID) -> HardStateRecord? {
+        commons.journal.with { $0.record(of: group) }
     }
 
     /// Asks for a record in the journal at the end of the turn.
@@ -157,9 +166,11 @@ extension ReplicaNode {
     func writeAsked() {
         guard !asked.isEmpty, !journalIsFull else { return }
         do throws(FileError) {
-            try journal.append(asked.map(\.record))
+            try commons.journal.with { journal throws(FileError) in
+                try journal.append(asked.map(\.record))
+            }
         } catch {
-            guard journal.failure == nil else { return failAll(error) }
+            if let failure = commons.journal.with({ $0.failure }) { return failAll(failure) }
             journalIsFull = true
             for case (_, let replica?, _) in asked {
                 outputs.append(.event(replica, .diskFull(.diskFull(error))))
@@ -172,7 +183,9 @@ extension ReplicaNode {
     }
 
     private func beginJournalSync() -> HardStateTicket? {
-        guard let ticket = journal.beginSync() else { return nil }
+        guard let ticket = commons.journal.beginSync(isAwaited: !unsaved.isEmpty) else {
+            return nil
+        }
         beingSaved = unsaved
         unsaved = []
         return ticket
@@ -180,21 +193,22 @@ extension ReplicaNode {
 
     /// Informs the replicas that waited for the journal.
     private func endJournalSync(_ ticket: HardStateTicket, _ result: Result<Void, FileError>) {
-        journal.endSync(ticket, result)
-        if let failure = journal.failure { return failAll(failure) }
+        commons.journal.endSync(ticket, result)
+        let (failure, needsSync) = commons.journal.with { ($0.failure, $0.needsSync) }
+        if let failure { return failAll(failure) }
         let saved = beingSaved
         beingSaved = []
         for (replica, version) in saved {
             call(replica) { $0.hardStateSaved(version: version, into: &$1) }
         }
-        if journal.needsSync { scheduler.markDirty(.journal) }
+        if needsSync { scheduler.markDirty(.journal) }
     }
 
     /// Fails all replicas: without a journal none may vote or acknowledge.
     func failAll(_ error: FileError) {
         asked = []
-        guard !journalHasFailed else { return }
-        journalHasFailed = true
+        guard journalFailure == nil else { return }
+        journalFailure = error
         outputs.append(.journalFailed(error))
         for replica in sortedReplicas {
             call(replica) { $0.hardStateFailed(into: &$1) }

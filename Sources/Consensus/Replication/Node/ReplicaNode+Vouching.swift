@@ -25,16 +25,18 @@ extension ReplicaNode {
     /// If the disk is full, the next call retries.
     public func vouch() {
         // Records that wait for disk space are older and must be written first.
-        guard !ahead.isEmpty, journal.failure == nil, asked.isEmpty else { return }
+        guard !ahead.isEmpty, journalFailure == nil, asked.isEmpty else { return }
         var records: [(HardStateRecord, Replica)] = []
         for replica in ahead {
             let record = record(of: replica)
             if record.durable != replica.vouched { records.append((record, replica)) }
         }
         do throws(FileError) {
-            if !records.isEmpty { try journal.appendKeepingReserve(records.map(\.0)) }
+            try commons.journal.with { journal throws(FileError) in
+                if !records.isEmpty { try journal.appendKeepingReserve(records.map(\.0)) }
+            }
         } catch {
-            if journal.failure != nil { failAll(error) }
+            if let failure = commons.journal.with({ $0.failure }) { failAll(failure) }
             return
         }
         for (record, replica) in records { replica.vouched = record.durable }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CommitLog
-package import Disk
 
 /// A node's write-ahead log, with its work in flight.
 struct NodeWAL {
@@ -23,12 +22,6 @@ struct NodeWAL {
 extension ReplicaNode {
     /// The write-ahead log, if the node has one.
     package var writeAheadLog: WriteAheadLog? { wal?.log }
-
-    /// Gives a node without replicas a write-ahead log; its owner then calls ``takeWALWork()`` each turn.
-    package func use(_ log: WriteAheadLog) {
-        precondition(replicas.isEmpty, "the replicas have no part in the write-ahead log")
-        wal = NodeWAL(log: log)
-    }
 
     /// Removes and returns the work that ``endTurn()`` has begun.
     package func takeWALWork() -> [WALWork] {
@@ -84,10 +77,10 @@ extension ReplicaNode {
     /// Has the journal say that a manifest must exist, before the first batch.
     private func announce(_ log: WriteAheadLog) {
         guard log.needsAnnouncement else { return }
-        log.isAnnounced = journal.expectsWAL
+        log.isAnnounced = commons.journal.with { $0.expectsWAL }
         guard log.isAnnounced || now.milliseconds >= wal?.nextAnnouncement ?? .max else { return }
         wal?.nextAnnouncement = now.milliseconds + 1000
-        journal.expectWAL(true)
+        commons.journal.with { $0.expectWAL(true) }
         scheduler.markDirty(.journal)
     }
 
@@ -96,7 +89,7 @@ extension ReplicaNode {
         guard let log = wal?.log else { preconditionFailure("work without a write-ahead log") }
         switch outcome {
         case .batch(let result):
-            log.endBatch(result, at: now.milliseconds)
+            log.endBatch(result)
             let recorded = recordingReplicas
             wal?.recording = []
             for replica in recorded {
@@ -113,13 +106,5 @@ extension ReplicaNode {
             return nil
         case .upkeep(let outcome): return log.endUpkeep(outcome, at: now.milliseconds)
         }
-    }
-
-    /// Removes the write-ahead log of a node that has synced all and stops; blocks.
-    ///
-    /// Records that could be neither flushed nor parked stay for the next start.
-    package func closeWAL(in folder: WALFolder) throws(FileError) {
-        guard isSynced, wal?.log.hasRecords != true, journal.failure == nil else { return }
-        try journal.retire(folder)
     }
 }

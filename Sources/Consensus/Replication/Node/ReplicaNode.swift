@@ -105,6 +105,10 @@ public final class ReplicaNode {
     public let settings: Settings
     /// The terms and votes of all groups.
     public let journal: HardStateJournal
+    /// The state in common with the other shards, whose journal a server uses instead of ``journal``.
+    package let commons: NodeCommons
+    /// The node's number among the shards.
+    package let shard: Int
     /// The time of the present turn.
     public var now: NodeTime
     /// The clocks of the other nodes.
@@ -146,8 +150,8 @@ public final class ReplicaNode {
     var beingSaved: [(replica: Replica, version: UInt64)] = []
     /// Whether the disk had no space for ``asked``; the next tick retries.
     var journalIsFull = false
-    /// Whether all replicas were informed of the journal's failure.
-    var journalHasFailed = false
+    /// The journal's failure, once all replicas were informed of it.
+    package internal(set) var journalFailure: FileError?
     /// Replicas whose logs may be durable beyond the extent in the journal.
     var ahead: [Replica] = []
 
@@ -167,11 +171,28 @@ public final class ReplicaNode {
     private var scratch: [ReplicaOutput] = []
 
     /// Creates a node without replicas.
-    public init(_ settings: Settings, journal: HardStateJournal, now: NodeTime) {
+    public convenience init(_ settings: Settings, journal: HardStateJournal, now: NodeTime) {
+        let commons = NodeCommons(
+            shardCount: 1, journal: SharedJournal(ofOneNode: journal), wal: nil,
+            copyBytesPerSecond: settings.copyBytesPerSecond, locks: { nil })
+        self.init(settings, shard: 0, of: commons, now: now)
+    }
+
+    /// Creates the node of a log shard, with its share of the limits.
+    ///
+    /// With a write-ahead log, the owner calls ``takeWALWork()`` each turn.
+    package init(_ settings: Settings, shard: Int, of commons: NodeCommons, now: NodeTime) {
+        var settings = settings
+        settings.cacheBytesMax /= commons.shardCount
+        settings.wakesPerTick =
+            (settings.wakesPerTick + commons.shardCount - 1) / commons.shardCount
         self.settings = settings
-        self.journal = journal
+        self.shard = shard
+        self.commons = commons
         self.now = now
-        copies = CopyThrottle(bytesPerSecond: settings.copyBytesPerSecond)
+        journal = commons.journal.with { $0 }
+        copies = CopyThrottle(commons.copies)
+        wal = commons.wal.map { NodeWAL(log: WriteAheadLog($0, shard: shard)) }
     }
 
     /// Changes the limit for copies: see ``Settings/copyBytesPerSecond``.
@@ -197,7 +218,8 @@ public final class ReplicaNode {
         noteMembers(replica.raft.configuration, of: replica)
         noteChanged(replica)
         if replica.log.needsBackgroundSync { schedule(replica) }
-        if journal.failure != nil {
+        commons.expectTurn(of: shard, at: now.milliseconds)
+        if journalFailure != nil {
             call(replica) { $0.hardStateFailed(into: &$1) }
         } else if replica.isAlone || replica.leadsFirst {
             call(replica) { $0.campaign(into: &$1) }
@@ -266,6 +288,8 @@ public final class ReplicaNode {
     ///
     /// - Returns: The actions for the owner, to be performed in this order.
     public func endTurn() -> [Output] {
+        // Another shard may have met the failure.
+        if let failure = commons.journal.with({ $0.failure }) { failAll(failure) }
         runTimers()
         writeAsked()
         vouchIfDue()
@@ -280,8 +304,20 @@ public final class ReplicaNode {
             settle(replica)
         }
         changed.removeAll(keepingCapacity: true)
+        if commons.shardCount > 1 { watchShards() }
         defer { outputs = [] }
         return outputs
+    }
+
+    /// Sends nothing while another shard is stuck.
+    ///
+    /// Its quiet groups rely on signs of life, so they elect other leaders only if the whole server is
+    /// silent.
+    private func watchShards() {
+        commons.expectTurn(of: shard, at: now.milliseconds + idleMilliseconds)
+        let limit = now.milliseconds - Int64(settings.lossTicks) * settings.tickMilliseconds
+        guard commons.isOverdue(besides: shard, since: limit) else { return }
+        outputs.removeAll { if case .send = $0 { true } else { false } }
     }
 
     /// Marks a replica to be published at the end of the turn.

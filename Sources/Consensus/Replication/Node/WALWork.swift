@@ -7,7 +7,7 @@ package import Disk
 ///
 /// No kind of work should wait for another, or for a ``SyncRound``.
 package enum WALWork: Sendable {
-    case batch(WALBatch)
+    case batch(WALCommit)
     /// A sync of a log's store, which releases its records.
     case flush(GroupID, SyncTicket)
     case upkeep(WALUpkeep)
@@ -22,7 +22,7 @@ package enum WALWork: Sendable {
     /// Blocks.
     package func run() -> Outcome {
         switch self {
-        case .batch(let batch): .batch(batch.run())
+        case .batch(let commit): .batch(commit.run())
         case .flush(let group, let ticket): .flush(group, ticket, ticket.run())
         case .upkeep(let upkeep): .upkeep(upkeep.run())
         }

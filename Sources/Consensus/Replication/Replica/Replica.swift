@@ -155,14 +155,14 @@ public final class Replica {
             start.termStarts.append(RaftStart.TermStart(term: term.term, first: first))
         }
         start.commit = log.commitIndex
-        while start.termStarts.count > max(1, settings.termsMax),
+        while start.termStarts.count > max(1, settings.limits.termsMax),
             start.termStarts[1].first <= start.commit
         {
             start.termStarts.removeFirst()
             start.startTerm = .zero
         }
         start.configuration = settings.bootstrap
-        for entry in log.termHistory.configurations {
+        for entry in log.termHistory.configurations.suffix(settings.limits.configurationsMax) {
             guard let configuration = Configuration(encoded: entry.payload[...]) else {
                 throw .unusable(
                     path: log.directory,
@@ -173,7 +173,7 @@ public final class Replica {
         }
         // The log keeps a limited number of configurations. If it has dropped some, the oldest one
         // left is committed, because the next one could not have been appended otherwise.
-        if start.configurations.count >= TermHistory.configurationsMax,
+        if start.configurations.count >= settings.limits.configurationsMax,
             let oldest = start.configurations.first, oldest.index > start.startIndex
         {
             start.configuration = oldest.configuration

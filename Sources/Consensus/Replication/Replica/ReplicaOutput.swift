@@ -78,8 +78,7 @@ public struct ReplicaSettings: Sendable {
     package var isRebuilding = false
     /// The members that the earlier copy knew, if any.
     package var formerMembers: [ReplicaID] = []
-    /// The most terms of committed entries that the core starts with; simulations lower it.
-    package var termsMax = TermHistory.termsMax
+    package var limits = HistoryLimits()
     /// The maximum size of the cache of recent entries for followers, in bytes.
     public var cacheBytesMax = 8 << 20
     /// The size by which the log may exceed its retention for a live follower that lacks the first

@@ -106,7 +106,7 @@ extension Node {
         let config = TransportSettings.make(
             settings.limits, connections: connections, callers: services.callers,
             clients: parts.broker.clients, tls: tls, logger: parts.logger)
-        let loops = MultiThreadedEventLoopGroup(numberOfThreads: settings.listen.threads)
+        let loops = MultiThreadedEventLoopGroup(numberOfThreads: ThreadCounts(settings).eventLoops)
         do throws(Fault) {
             let (server, serving, port) = try await serve(
                 services, config: config, on: parts.addresses.grpc, tls: tls, loops: loops,

@@ -144,6 +144,21 @@ extension SettingDefinition {
             parse: { Quantity.integer($0).map(Int.init).flatMap { range.contains($0) ? $0 : nil } })
     }
 
+    /// A key that takes a number of threads, or `auto`, which is stored as 0.
+    static func threads(
+        _ key: String, _ path: SettingPath<Int>, atMost limit: Int, about: String
+    ) -> Self {
+        Self(
+            key, path, range: "number, 1 to \(limit), or auto", about: about,
+            render: { $0 == 0 ? "auto" : "\($0)" },
+            parse: { text in
+                guard text.lowercased() != "auto" else { return 0 }
+                return Quantity.integer(text).map(Int.init).flatMap {
+                    (1...limit).contains($0) ? $0 : nil
+                }
+            })
+    }
+
     /// A key that takes a size in bytes.
     static func size(
         _ key: String, _ path: SettingPath<Int>, in range: ClosedRange<Int>,

@@ -100,8 +100,8 @@ public struct ListenSettings: Sendable, Equatable {
     public var adminAdvertise = ""
     /// Whether addresses that other machines can reach are served without TLS.
     public var insecureAllowPlaintext = false
-    /// Threads that own connections.
-    public var threads = 2
+    /// Threads that own connections; 0 for a number that follows the cores.
+    public var threads = 0
 
     /// The defaults.
     public init() {}
@@ -184,6 +184,8 @@ public struct DiskSettings: Sendable, Equatable {
     public var reserveBytes = 16 << 20
     /// The most bytes of the write-ahead log's files; 0 turns it off.
     public var walBytes = 256 << 20
+    /// Threads that own partitions; 0 for a number that follows the cores.
+    public var shardCount = 0
     /// Bytes of segments that the scrubber reads per second; 0 turns it off.
     public var scrubBytes = 4 << 20
     /// Whether a read checks each batch against its checksum.
@@ -257,6 +259,7 @@ extension Settings {
         broker.messageBytesLimit = limits.recordBytes
         broker.queueBytesMax = limits.queueBytes
         broker.walBytes = disk.walBytes
+        broker.shardCount = ThreadCounts(self).shards
         broker.scrubBytesPerSecond = UInt64(disk.scrubBytes)
         broker.groups.sessionTimeoutMin = kafka.groupSessionMin
         broker.groups.sessionTimeoutMax = kafka.groupSessionMax

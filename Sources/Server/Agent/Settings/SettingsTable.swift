@@ -132,11 +132,11 @@ enum SettingsTable {
                 Where the other servers are told to connect. Nothing for the address listened on.
                 """,
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
-        .count(
-            "listen.threads", \.listen.threads, in: 1...64,
+        .threads(
+            "listen.threads", \.listen.threads, atMost: 64,
             about: """
-                Threads that own connections. More help only where many clients keep these busy; \
-                each costs memory.
+                Threads that own connections; auto is half the cores, from 2 to 16. More help only \
+                where many clients keep these busy; each costs memory.
                 """),
         .toggle(
             "insecure_allow_plaintext", \.listen.insecureAllowPlaintext,
@@ -195,6 +195,12 @@ enum SettingsTable {
                 """,
             render: SettingText.text(bytes:),
             parse: { SettingText.bytes($0).flatMap { BrokerSettings.isWALSize($0) ? $0 : nil } }),
+        .threads(
+            "log.shards", \.disk.shardCount, atMost: 8,
+            about: """
+                Threads that append to and replicate partitions; auto is half the cores, from 1 to 8. \
+                It may differ between servers and between starts.
+                """),
     ]
 
     private static let logs: [SettingDefinition] = [

@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import Bytes
+internal import Callers
 internal import ClusterCore
 internal import Logging
 internal import Synchronization

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+public import Callers
 public import ClusterCore
 public import Faults
 public import Meters

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Callers
 internal import ClusterCore
 internal import ControlCore
 internal import Disk
 internal import Faults
 internal import HostCore
+internal import Members
 internal import PartitionRuntime
 internal import Records
 internal import Replication

@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import Bytes
+public import Callers
 public import Faults
 internal import Meters
 

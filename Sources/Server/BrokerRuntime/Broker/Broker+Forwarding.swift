@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
+public import Callers
 public import ClusterCore
 public import ControlCore
 public import Coordinators

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+public import Callers
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -9,6 +10,7 @@ public import Disk
 public import Faults
 internal import HostCore
 public import Logging
+public import Members
 public import Meters
 public import PartitionRuntime
 public import Records

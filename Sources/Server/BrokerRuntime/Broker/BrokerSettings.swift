@@ -29,6 +29,8 @@ public struct BrokerSettings: Sendable, Equatable {
     public var diskReserveBytes: UInt64 = 16 << 20
     /// The most bytes of the write-ahead log's files: 4 MiB to 1 GiB, or 0 to turn it off.
     public var walBytes: Int = 256 << 20
+    /// The number of threads that own partitions: 1 to 8.
+    public var shardCount: Int = 1
     /// Bytes that may wait in one partition's queue.
     public var queueBytesMax: Int = 32 << 20
     /// Whether a read checks each batch against its checksum.
@@ -91,6 +93,7 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.diskCriticalBytes = diskCriticalBytes
         settings.diskReserveBytes = diskReserveBytes
         settings.walBytes = walBytes
+        settings.shardCount = shardCount
         settings.queueBytesMax = queueBytesMax
         settings.verifyReads = verifyReads
         settings.scrubBytesPerSecond = scrubBytesPerSecond

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+internal import Callers
 internal import Faults
 public import Meters
 public import Traces

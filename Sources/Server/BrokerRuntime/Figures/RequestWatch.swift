@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+public import Callers
 internal import Logging
 public import Meters
 internal import Synchronization

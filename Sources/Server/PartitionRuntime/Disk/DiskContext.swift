@@ -16,7 +16,7 @@ package final class DiskContext: Sendable {
     /// The threads for blocking reads.
     package let readers = JobPool(threadCount: readerCount)
     /// The threads that sync and remove files.
-    package let syncers = JobPool(threadCount: syncerCount)
+    package let syncers: JobPool
     package let clock: BrokerClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
@@ -29,11 +29,13 @@ package final class DiskContext: Sendable {
     private let refusals = Mutex(Refusals())
     private let figures = Mutex(WALFigures())
     private let hasRetired = Atomic(false)
+    private let hasLostDirectory = Atomic(false)
     private let sharedState = SharedDiskState()
     /// Locked during I/O, so only by threads that may block.
     private let guardian: Mutex<DiskGuardian>
 
     static let readerCount = 4
+    /// The sync threads of a server with one shard; each further shard adds half as many.
     static let syncerCount = 8
 
     init(
@@ -48,6 +50,7 @@ package final class DiskContext: Sendable {
         self.traces = traces
         self.isInPlace = isInPlace
         self.observe = observe
+        syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2)
         queueBytesMax = settings.queueBytesMax
         verifiesReads = settings.verifyReads
         guardian = Mutex(
@@ -104,6 +107,9 @@ package final class DiskContext: Sendable {
         refusals.withLock { $0.lost = fault }
     }
 
+    /// Whether another directory was found in this one's place.
+    var isLost: Bool { hasLostDirectory.load(ordering: .sequentiallyConsistent) }
+
     /// Refuses everything until a restart, because another directory has taken this one's place.
     ///
     /// - Returns: The fault for all calls.
@@ -114,6 +120,9 @@ package final class DiskContext: Sendable {
                 + "removed, or another volume was mounted over it",
             hint: "Put the directory back in its place, then restart the server.")
         refusals.withLock { $0.lost = fault }
+        guard !hasLostDirectory.exchange(true, ordering: .sequentiallyConsistent) else {
+            return fault
+        }
         guardian.withLock { $0.abandon() }
         observe(.directoryLost(path: directory.path, fault))
         return fault

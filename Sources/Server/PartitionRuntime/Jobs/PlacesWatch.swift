@@ -17,6 +17,9 @@ struct PlacesWatch {
     /// Where the next check begins among the logs in use, and among all.
     private var watched = (active: 0, idle: 0)
 
+    /// Whether a check has failed all logs, because the data directory is gone.
+    var isDirectoryLost = false
+
     /// Plans the next check.
     ///
     /// - Parameter active: The logs to which something has happened lately.
@@ -47,12 +50,14 @@ struct PlacesJob: BackgroundJob {
     var kind: JobKind { .places }
 
     mutating func run(on disk: DiskContext) {
-        isDirectoryLost = !disk.isInPlace()
+        // Another shard may have noticed it.
+        isDirectoryLost = disk.isLost || !disk.isInPlace()
         files = isDirectoryLost ? [] : files.filter { !$0.file.isInPlace }
     }
 
     func apply(to thread: inout LogThread) {
         if isDirectoryLost {
+            thread.places.isDirectoryLost = true
             thread.report([.failed(thread.disk.loseDirectory())])
             for log in thread.logs { lose(log, in: thread.node) }
         }

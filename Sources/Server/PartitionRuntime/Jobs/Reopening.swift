@@ -73,8 +73,8 @@ extension LogThread {
     /// Releases logs whose failure can pass, and opens those that are due.
     mutating func reviveLogs(of logs: [PartitionReplica]) {
         for log in logs where log.isRevivable && !log.replica.isSyncing {
-            guard node.journal.failure == nil else { continue }
-            host.remove(log.partition.group, forgetting: false)
+            guard node.journalFailure == nil else { continue }
+            host.remove(log.partition.group)
             log.failUnanswered()
             openLater(log.partition, by: log.spec)
         }
@@ -95,7 +95,7 @@ extension LogThread {
             jobs.add(
                 ReopeningJob(
                     partition: revival.partition, spec: revival.spec,
-                    record: node.journal.record(of: group), setsAside: revival.setsAside))
+                    record: node.journalRecord(of: group), setsAside: revival.setsAside))
         }
     }
 

@@ -96,7 +96,7 @@ extension LogThread {
         // Another volume may lie where the data directory was.
         guard !disk.isRetired else { return }
         if let log = log(of: group) {
-            host.remove(group, forgetting: false)
+            host.remove(group)
             log.refuseWaiting(log.notLeader)
             log.failUnanswered()
             openLater(log.partition, by: log.spec)

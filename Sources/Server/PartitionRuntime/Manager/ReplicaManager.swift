@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
+internal import CommitLog
+internal import Disk
 package import Faults
 package import HostCore
 package import Logging
 package import Meters
 package import Replication
+internal import Sharing
 internal import Synchronization
 internal import Threading
 package import Traces
@@ -16,8 +19,10 @@ package import Traces
 package final class ReplicaManager: Sendable {
     package let disk: DiskContext
     package let identity: NodeIdentity
-    /// One for now: a second one needs a journal of its own, and its part of each peer's message.
     private let shards: [LogShard]
+    private let router: ShardRouter
+    private let splitter: Mutex<MessageSplitter>
+    private let commons: NodeCommons
     private let partitions = PartitionTable()
     private let arrivals: ArrivalStore
     private let isClosed = Atomic(false)
@@ -32,7 +37,13 @@ package final class ReplicaManager: Sendable {
         settings: StorageSettings, clock: BrokerClock, meters: ServerMeters, traces: SpanRecorder,
         logger: Logger, hooks: ReplicaHooks
     ) throws(Fault) {
+        guard ShardRouter.counts.contains(settings.shardCount) else {
+            throw Fault(
+                .invalidArgument, "a server has 1 to 8 log shards, not \(settings.shardCount)")
+        }
         self.identity = identity
+        router = ShardRouter(count: settings.shardCount)
+        splitter = Mutex(MessageSplitter(router))
         let observe: @Sendable (StorageEvent) -> Void = { $0.log(to: logger) }
         let journal = try directory.openJournal(now: clock.now) { error, path in
             observe(.journalDamaged(error, movedTo: path))
@@ -43,23 +54,38 @@ package final class ReplicaManager: Sendable {
         arrivals = ArrivalStore(disk, partitions: partitions)
         // Before anything can be appended, so that a full disk refuses the very first batch.
         disk.checkSpace()
-        var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
-        nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
-        nodeSettings.copyBytesPerSecond = settings.copyBytesPerSecond
-        let node = ReplicaNode(nodeSettings, journal: journal, now: clock.time)
+        let wal: WALWriter?
         do throws(Fault) {
-            try WALRunner.open(for: node, size: settings.walBytes, on: disk)
+            wal = try WALRunner.open(beside: journal, settings: settings, on: disk)
         } catch {
             disk.close()
             throw error
         }
-        let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
-        let shard = LogShard(on: disk, hooks: hooks, hasPeers: hasPeers, records: journal.records)
-        shards = [shard]
-        shard.start(
-            LogThread(
-                shard, host: host, diskWatch: DiskWatch(disk, partitions: partitions),
-                arrivals: arrivals, settings: settings))
+        var shards: [LogShard] = []
+        let records = journal.records
+        for number in 0..<router.count {
+            let own = records.filter { [router] in router.shard(of: $0.group) == number }
+            shards.append(
+                LogShard(
+                    on: disk, hooks: hooks, hasPeers: hasPeers, records: own, after: shards.first))
+        }
+        self.shards = shards
+        commons = NodeCommons(
+            shardCount: router.count, journal: SharedJournal(journal, locks: SystemLock.make),
+            wal: wal, copyBytesPerSecond: settings.copyBytesPerSecond, locks: SystemLock.make)
+        startShards(settings, hasPeers: hasPeers)
+    }
+
+    private func startShards(_ settings: StorageSettings, hasPeers: Bool) {
+        var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
+        nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
+        for (number, shard) in shards.enumerated() {
+            let node = ReplicaNode(nodeSettings, shard: number, of: commons, now: disk.clock.time)
+            let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
+            let chores =
+                number == 0 ? ServerChores(disk, partitions: partitions, arrivals: arrivals) : nil
+            shard.start(LogThread(shard, host: host, chores: chores, settings: settings))
+        }
     }
 
     /// Lets the replicas run.
@@ -67,19 +93,7 @@ package final class ReplicaManager: Sendable {
         for shard in shards { shard.endHold() }
     }
 
-    // MARK: Routing
-
-    private func shard(of group: GroupID) -> LogShard {
-        shards[Int((group.low &+ UInt64(group.partition)) % UInt64(shards.count))]
-    }
-
-    /// Returns the items of each shard that has some.
-    private func route<Item>(
-        _ items: [Item], by group: (Item) -> GroupID
-    ) -> [(shard: LogShard, items: [Item])] {
-        shards.map { owner in (owner, items.filter { shard(of: group($0)) === owner }) }
-            .filter { !$0.items.isEmpty }
-    }
+    private func shard(of group: GroupID) -> LogShard { shards[router.shard(of: group)] }
 
     // MARK: Partitions
 
@@ -143,23 +157,21 @@ package final class ReplicaManager: Sendable {
         switch command {
         case .open(let specs, let areNew): openReplicas(specs, areNew: areNew)
         case .release(let groups, let fault):
-            for (shard, released) in route(groups.compactMap(partitions.remove), by: \.group) {
-                shard.release(released, because: fault)
+            for (shard, released) in router.split(groups.compactMap(partitions.remove), by: \.group)
+            {
+                shards[shard].release(released, because: fault)
             }
         case .remove(let folders):
             // The shard knows when it has let go of the files.
-            let parts = route(folders) { GroupID(topic: $0.topic, partition: $0.partition) }
-            for (shard, folders) in parts { shard.submit(.order(.remove(folders))) }
+            for (shard, folders) in router.split(folders) { shards[shard].remove(folders) }
         case .configure(let groups, let settings):
             let present = groups.compactMap { partitions[$0] }
             for partition in present { partition.apply(settings) }
-            for (shard, partitions) in route(present, by: \.group) {
-                shard.submit(.order(.configure(partitions.map(\.group), settings)))
+            for (shard, partitions) in router.split(present, by: \.group) {
+                shards[shard].submit(.order(.configure(partitions.map(\.group), settings)))
             }
         case .host(let command):
-            let owners =
-                if case .setGoal(_, let group) = command { [shard(of: group)] } else { shards }
-            for shard in owners { shard.submit(.order(.host(command))) }
+            for (shard, part) in router.split(command) { shards[shard].submit(.order(.host(part))) }
         }
     }
 
@@ -170,17 +182,13 @@ package final class ReplicaManager: Sendable {
         _ request: HostRequest,
         then respond: @escaping @Sendable (Result<HostResponse, Fault>) -> Void
     ) {
-        let parts: [(shard: LogShard, request: HostRequest)] =
-            switch request {
-            case .transfer(let group, _): [(shard(of: group), request)]
-            case .restore(let orders):
-                shards.map { owner in
-                    (owner, .restore(orders.filter { shard(of: $0.group) === owner }))
-                }
-            case .flush, .listReplicas, .listLeaderships, .handOver: shards.map { ($0, request) }
+        let parts = router.split(request)
+        let sum = Shared(ResponseSum(of: parts.count), SystemLock.make)
+        for (shard, part) in parts {
+            shards[shard].request(part) { response in
+                if let total = sum.with({ $0.add(response) }) { respond(total) }
             }
-        let sum = ResponseSum(of: parts.count, then: respond)
-        for (shard, request) in parts { shard.request(request, then: sum.add) }
+        }
     }
 
     /// Makes a request like ``request(_:then:)``, and waits for the response.
@@ -199,11 +207,26 @@ package final class ReplicaManager: Sendable {
     package func receive(
         _ message: NodeMessage, whenProcessed: @escaping @Sendable () -> Void = {}
     ) {
-        // A mere sign of life counts at the next tick.
-        let isTaken = shard(of: .metadata).queue.push(
-            .peer(message, whenProcessed: whenProcessed), canWait: message.messages.isEmpty)
-        if !isTaken { whenProcessed() }
+        guard shards.count > 1 else { return shards[0].receive(message, then: whenProcessed) }
+        let now = disk.clock.monotonic()
+        let parts = splitter.withLock { $0.split(message, at: now) }
+        // Signs of life wait for a tick, which must not hold the connection up.
+        let missingCount = Shared(parts.count { !$0.message.messages.isEmpty }, SystemLock.make)
+        for (shard, part) in parts {
+            shards[shard].receive(part) { [isAwaited = !part.messages.isEmpty] in
+                guard isAwaited else { return }
+                let isLast = missingCount.with { count in
+                    count -= 1
+                    return count == 0
+                }
+                if isLast { whenProcessed() }
+            }
+        }
+        if message.messages.isEmpty { whenProcessed() }
     }
+
+    /// The number of log shards.
+    package var shardCount: Int { shards.count }
 
     /// Runs a closure on the thread of a group's shard, after all earlier commands; for tests only.
     package func inspect<Value: Sendable>(
@@ -244,36 +267,15 @@ package final class ReplicaManager: Sendable {
 
     private func stop(isAbandoned: Bool) {
         guard !isClosed.exchange(true, ordering: .sequentiallyConsistent) else { return }
+        let hasRun = !isAbandoned || !shards[0].isHeld
         for shard in shards { shard.beginStop(isAbandoned: isAbandoned) }
         for shard in shards { shard.join() }
+        do throws(FileError) {
+            if hasRun, disk.loss == nil { try commons.closeWAL(in: disk.directory.wal) }
+        } catch {
+            disk.observe(.walNotRemoved(error))
+        }
         if !isAbandoned { arrivals.save() }
         disk.close()
-    }
-}
-
-/// Adds up the responses of several shards; the first failure wins.
-private final class ResponseSum: Sendable {
-    typealias Outcome = Result<HostResponse, Fault>
-
-    private let state: Mutex<(missingCount: Int, sum: Outcome)>
-    private let respond: @Sendable (Outcome) -> Void
-
-    init(of count: Int, then respond: @escaping @Sendable (Outcome) -> Void) {
-        state = Mutex((count, .success(HostResponse())))
-        self.respond = respond
-    }
-
-    func add(_ part: Outcome) {
-        let sum = state.withLock { state -> Outcome? in
-            if case .success(var sum) = state.sum {
-                state.sum = part.map { response in
-                    sum.add(response)
-                    return sum
-                }
-            }
-            state.missingCount -= 1
-            return state.missingCount == 0 ? state.sum : nil
-        }
-        if let sum { respond(sum) }
     }
 }

@@ -10,6 +10,8 @@ package struct StorageSettings: Sendable, Equatable {
     package var diskReserveBytes: UInt64 = 16 << 20
     /// The most bytes of the write-ahead log's files; 0 turns it off.
     package var walBytes = 256 << 20
+    /// The number of threads that own replicas.
+    package var shardCount = 1
     /// Bytes that may wait in one partition's queue.
     package var queueBytesMax: Int = 32 << 20
     /// Whether a read checks each batch against its checksum.

@@ -6,7 +6,7 @@ internal import Replication
 internal import Synchronization
 internal import Threading
 
-/// Replicas that share a thread, as other threads see them.
+/// Replicas that share a thread, as other threads see them; a server has `log.shards` of these.
 ///
 /// ```
 /// callers ──inbox──▶ log thread ──one write a log──▶ page cache
@@ -24,6 +24,8 @@ final class LogShard: Sendable {
     /// Whether the server is a member of a cluster.
     let hasPeers: Bool
     let queue = BlockingQueue<LogThread.Command>()
+    /// The shard with the metadata log; `nil` for this one.
+    private let first: LogShard?
     /// Keeps the thread from working until it is closed; an element makes it end without any work.
     private let hold = BlockingQueue<Void>()
     private let state: Mutex<State>
@@ -46,8 +48,12 @@ final class LogShard: Sendable {
 
     /// A shard without a thread.
     ///
-    /// - Parameter records: The records of the shard's journal of votes.
-    init(on disk: DiskContext, hooks: ReplicaHooks, hasPeers: Bool, records: [HardStateRecord]) {
+    /// - Parameter records: The records of its groups in the journal of votes.
+    init(
+        on disk: DiskContext, hooks: ReplicaHooks, hasPeers: Bool, records: [HardStateRecord],
+        after first: LogShard? = nil
+    ) {
+        self.first = first
         self.disk = disk
         self.hooks = hooks
         self.hasPeers = hasPeers
@@ -107,12 +113,29 @@ final class LogShard: Sendable {
         if !submit(.order(.request(request, then: respond))) { respond(.failure(.stopping)) }
     }
 
+    /// Queues a message from another server; calls back once, also if it is dropped.
+    func receive(_ message: NodeMessage, then whenProcessed: @escaping @Sendable () -> Void) {
+        // A mere sign of life counts at the next tick.
+        let isTaken = queue.push(
+            .peer(message, whenProcessed: whenProcessed), canWait: message.messages.isEmpty)
+        if !isTaken { whenProcessed() }
+    }
+
     /// Queues the release of partitions.
     func release(_ partitions: [Partition], because fault: Fault) {
         state.withLock { state in
             for partition in partitions { state.releaseCounts[partition.group, default: 0] += 1 }
         }
-        submit(.order(.release(partitions, because: fault)))
+        submit(.order(.release(partitions, because: fault, askForPermit())))
+    }
+
+    /// Queues the removal of folders, which follows the releases before it.
+    func remove(_ folders: [ReplicaFolder]) { submit(.order(.remove(folders, askForPermit()))) }
+
+    private func askForPermit() -> PendingPermit {
+        let permit = PendingPermit(for: queue)
+        if !(first ?? self).submit(.permit(permit)) { permit.issue(.withheld) }
+        return permit
     }
 
     /// Notes that the thread has let go of a group, and the record that the journal keeps of it.

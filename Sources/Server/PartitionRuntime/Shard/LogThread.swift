@@ -36,6 +36,10 @@ struct LogThread {
         case check(Partition, store: String)
         /// Take ownership of a log.
         case adopt(Handover)
+        /// Issue a permit, in the shard with the metadata log.
+        case permit(PendingPermit)
+        /// A permit was issued for this shard.
+        case permitted
         /// A background job has run.
         case jobEnded(any BackgroundJob)
         /// Boxed, so that the frequent commands stay small.
@@ -45,8 +49,8 @@ struct LogThread {
     /// A command of the control plane; each takes effect after those before it.
     enum Order: Sendable {
         /// Waits while a sync round runs, or a job changes the files of one of the partitions.
-        case release([Partition], because: Fault)
-        case remove([ReplicaFolder])
+        case release([Partition], because: Fault, PendingPermit)
+        case remove([ReplicaFolder], PendingPermit)
         case openLater(Partition, by: ReplicaSpec)
         case awaitRebuild(Partition, by: ReplicaSpec, Fault)
         case configure([GroupID], TopicSettings)
@@ -78,35 +82,32 @@ struct LogThread {
     var scrubber: Scrubber
     /// Partitions whose log is to be opened again.
     var revivals: [GroupID: Revival] = [:]
-    private var places = PlacesWatch()
-    private var diskWatch: DiskWatch
-    private let arrivals: ArrivalStore
+    var places = PlacesWatch()
+    /// `nil` in all shards but the first.
+    private var chores: ServerChores?
+    /// The permits that wait for the journal.
+    private var permits: Deque<PendingPermit> = []
     private var pace = Pace()
     private var futureTimes = FutureTimes()
     private var phase = Phase.running
     /// A release that has to wait, and the orders after it.
     private var backlog: Deque<Order> = []
     private var nextDiskCheck: Int64 = 0
-    private var nextArrivalsSave: Int64
     /// When the running sync round began.
     private var syncBegan: Moment?
-    /// Whether the clock differs too much from those of the other servers.
-    private var isClockWrong = false
-
     init(
-        _ shard: LogShard, host: ReplicaHost, diskWatch: DiskWatch, arrivals: ArrivalStore,
-        settings: StorageSettings
+        _ shard: LogShard, host: ReplicaHost, chores: ServerChores?, settings: StorageSettings
     ) {
         self.shard = shard
         self.host = host
-        self.diskWatch = diskWatch
-        self.arrivals = arrivals
+        self.chores = chores
         disk = shard.disk
         node = host.node
         jobs = BackgroundJobs(on: disk, thenTelling: shard.queue)
         wal = WALRunner(of: host.node, on: shard)
-        scrubber = Scrubber(bytesPerSecond: settings.scrubBytesPerSecond)
-        nextArrivalsSave = disk.clock.monotonic() + ArrivalStore.pause
+        let shardCount = UInt64(settings.shardCount)
+        scrubber = Scrubber(
+            bytesPerSecond: (settings.scrubBytesPerSecond + shardCount - 1) / shardCount)
     }
 
     /// Whether the thread has let go of all replicas, and takes no more.
@@ -129,7 +130,7 @@ struct LogThread {
         }
         wal.close()
         let handovers = logs.map(Handover.init)
-        for handover in handovers { host.remove(handover.log.partition.group, forgetting: false) }
+        for handover in handovers { host.remove(handover.log.partition.group) }
         report(host.takeReports())
         stop()
         _ = disk.syncers.map(handovers.count) { handovers[$0].close() }
@@ -189,6 +190,10 @@ struct LogThread {
         case .check(let partition, let path):
             if log(of: partition) != nil { host.repairs.suspect(partition.group, store: path) }
         case .adopt(let handover): adopt(handover)
+        case .permit(let permit):
+            permits.append(permit)
+            carryOutBacklog()
+        case .permitted: carryOutBacklog()
         case .jobEnded(let job):
             jobs.end(job)
             job.apply(to: &self)
@@ -253,32 +258,20 @@ struct LogThread {
         let now = node.now.milliseconds
         guard now >= nextDiskCheck else { return }
         nextDiskCheck = now + 1000
-        disk.checkSpace()
+        if chores != nil { disk.checkSpace() }
         wal.look()
-        watchClock()
         let active = host.tend().compactMap(\.partitionReplica)
         for log in active { noteReaders(of: log) }
-        report(diskWatch.look(isQuiet: active.isEmpty) + host.takeReports())
+        let changes = chores?.look(at: node, isQuiet: active.isEmpty, jobs: &jobs) ?? []
+        report(changes + host.takeReports())
         let logs = logs
         reviveLogs(of: logs)
         let kept = host.takeKept()
-        if !kept.isEmpty { carryOut(.order(.remove(kept))) }
-        if jobs.hasRoom(for: .places), disk.loss == nil {
+        if !kept.isEmpty { shard.remove(kept) }
+        if jobs.hasRoom(for: .places), !places.isDirectoryLost, !disk.isRetired {
             jobs.add(places.plan(over: logs, active: active))
         }
         if jobs.hasRoom(for: .scrub), let job = scrubber.plan(over: logs) { jobs.add(job) }
-        if now >= nextArrivalsSave, jobs.hasRoom(for: .arrivals) {
-            nextArrivalsSave = now + ArrivalStore.pause
-            jobs.add(ArrivalsJob(store: arrivals))
-        }
-    }
-
-    /// Reports when this server's clock becomes wrong or right.
-    private mutating func watchClock() {
-        let error = node.clocks.error(at: node.now)
-        guard (error != nil) != isClockWrong else { return }
-        isClockWrong = error != nil
-        disk.observe(.clockIsWrong(milliseconds: error))
     }
 }
 
@@ -341,20 +334,23 @@ extension LogThread {
         // Further appends would have to be synced too.
         if phase != .running { log.partition.refuseAppends(.stopping) }
         host.add(log.replica, log.spec, for: log)
-        if let failure = node.journal.failure { return log.failJournal(failure) }
+        if let failure = node.journalFailure { return log.failJournal(failure) }
         append(log.partition)
     }
 
     /// Carries out the orders up to the first release that has to wait.
     private mutating func carryOutBacklog() {
+        while !permits.isEmpty, let permit = host.permitDiscard() {
+            permits.removeFirst().issue(permit)
+        }
         while let order = backlog.first {
             switch order {
-            case .release(let partitions, _):
+            case .release(let partitions, _, let permit):
                 guard !host.isSyncing(any: partitions.map(\.group)),
                     !partitions.contains(where: { jobs.changeFiles(of: $0.group) }),
-                    host.mayDiscard()
+                    permit.value != nil || isStopping
                 else { return }
-            case .remove: guard host.mayDiscard() else { return }
+            case .remove(_, let permit): guard permit.value != nil || isStopping else { return }
             default: break
             }
             carryOut(backlog.removeFirst())
@@ -363,12 +359,12 @@ extension LogThread {
 
     private mutating func carryOut(_ order: Order) {
         switch order {
-        case .release(let partitions, let fault):
-            for partition in partitions { release(partition, because: fault) }
-        case .remove(let folders):
+        case .release(let partitions, let fault, let permit):
+            for partition in partitions { release(partition, because: fault, by: permit.value) }
+        case .remove(let folders, let permit):
             // The next start removes them.
-            guard !isStopping else { return }
-            for folder in host.filterRemovable(folders) {
+            guard !isStopping, let permit = permit.value else { return }
+            for folder in host.filterRemovable(folders, by: permit) {
                 jobs.add(FolderRemovalJob(folder: folder))
             }
         case .openLater(let partition, let spec): openLater(partition, by: spec)
@@ -398,17 +394,19 @@ extension LogThread {
     }
 
     /// Releases a partition; its files are not touched afterwards.
-    private mutating func release(_ partition: Partition, because fault: Fault) {
+    private mutating func release(
+        _ partition: Partition, because fault: Fault, by permit: DiscardPermit?
+    ) {
         let group = partition.group
         revivals[group] = nil
         host.repairs.forget(group)
         if let log = log(of: partition) {
-            host.remove(group, forgetting: true)
+            host.remove(group, discardingBy: permit)
             log.abandon(fault)
             shard.endRelease(of: group, record: nil)
         } else {
             partition.end(because: fault)
-            shard.endRelease(of: group, record: node.journal.record(of: group))
+            shard.endRelease(of: group, record: node.journalRecord(of: group))
         }
     }
 

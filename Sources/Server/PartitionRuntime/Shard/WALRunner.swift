@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CommitLog
-internal import Disk
 internal import Faults
 internal import HostCore
 internal import Meters
@@ -27,17 +26,18 @@ struct WALRunner {
         queue = shard.queue
     }
 
-    /// Replays the write-ahead log that a crash has left, and gives a node a new one; blocks.
-    ///
-    /// - Parameter size: The most bytes of its files; 0 for no log.
-    static func open(for node: ReplicaNode, size: Int, on disk: DiskContext) throws(Fault) {
+    /// Replays the write-ahead log that a crash has left, and returns a new one; blocks.
+    static func open(
+        beside journal: HardStateJournal, settings: StorageSettings, on disk: DiskContext
+    ) throws(Fault) -> WALWriter? {
+        let size = settings.walBytes
         guard WALSettings.isValid(size: size) else {
             throw Fault(
                 .invalidArgument, "a write-ahead log has 4 MiB to 1 GiB, or 0, not \(size) bytes")
         }
         let folder = disk.directory.wal
         func recover() throws(Fault) -> (recordCount: Int, parked: [String]) {
-            try folder.recover(expectedBy: node.journal) { replays in
+            try folder.recover(expectedBy: journal) { replays in
                 disk.syncers.map(replays.count) { replays[$0].run() }
             }
         }
@@ -50,11 +50,11 @@ struct WALRunner {
             found = try recover()
         }
         if found.recordCount > 0 { disk.observe(.walReplayed(recordCount: found.recordCount)) }
-        guard size > 0 else { return }
-        node.use(
-            WriteAheadLog(
-                in: folder, settings: WALSettings(size: size), parked: found.parked,
-                seed: UInt64.random(in: .min ... .max)))
+        guard size > 0 else { return nil }
+        return WALWriter(
+            in: folder, settings: WALSettings(size: size), parked: found.parked,
+            seed: UInt64.random(in: .min ... .max), shardCount: settings.shardCount,
+            locks: SystemLock.make)
     }
 
     /// Starts the work that the node's turn has begun.
@@ -99,13 +99,8 @@ struct WALRunner {
         disk.walFigures = log.figures(at: node.now.milliseconds)
     }
 
-    /// Removes the log of a node that has synced all, and ends the threads.
+    /// Ends the threads.
     func close() {
-        do throws(FileError) {
-            if disk.loss == nil { try node.closeWAL(in: disk.directory.wal) }
-        } catch {
-            disk.observe(.walNotRemoved(error))
-        }
         threads?.writer.close()
         threads?.keeper.close()
     }

@@ -40,7 +40,7 @@ struct Convergence {
     }
 
     private func replicas(of group: GroupID) -> [Replica] {
-        processes.compactMap { $0.shard.host?.node.replica(of: group) }
+        processes.compactMap { $0.shards.replica(of: group) }
     }
 
     // MARK: Coming to rest
@@ -65,7 +65,7 @@ struct Convergence {
             try checkReplicas(of: process)
             try expect(
                 !world.plan.repairs.damagesFiles || world.isHealed(process.machine),
-                "\(process.name) does not heal: \(process.shard.host?.repairs.failures.map(\.reason) ?? [])"
+                "\(process.name) does not heal: \(process.shards.failures)"
             )
             let open = process.control.unanswered
             try expect(open.isEmpty, "\(process.name) does not reply to \(open)")
@@ -179,7 +179,7 @@ struct Convergence {
             let folder = ReplicaFolder(
                 topic: topic.id, partition: Int(group.partition), assignment: wanted.assignment)
             folders.append(folder.name)
-            guard let replica = process.shard.host?.node.replica(of: group),
+            guard let replica = process.shards.replica(of: group),
                 replica.callers?.spec.folder == folder
             else { throw Difference(text: "\(process.name) has not opened \(folder.name)") }
             let settings = defaults.settings(of: topic).values
@@ -193,8 +193,8 @@ struct Convergence {
                             ? .always : SyncPolicy(settings.durability)),
                 "the log of \(replica.name) has other settings than its topic")
         }
-        let open = process.shard.host?.node.sortedReplicas.compactMap { $0.callers?.spec.folder }
-        try expect(open?.count == folders.count, "\(process.name) has a replica too many")
+        let open = process.shards.replicas.compactMap { $0.callers?.spec.folder }
+        try expect(open.count == folders.count, "\(process.name) has a replica too many")
         let present = (try? process.directory.partitions().known.map(\.name)) ?? []
         for name in present {
             try expect(folders.contains(name), "\(process.name) keeps the leftover folder \(name)")

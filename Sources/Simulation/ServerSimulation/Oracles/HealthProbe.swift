@@ -17,7 +17,8 @@ struct HealthProbe {
 
     private var timeline: Timeline { world.timeline }
 
-    /// Kills a random server at the first moment at which the status is healthy.
+    /// Kills a random server, or hangs one of its shards, at the first moment at which the status is
+    /// healthy.
     func run() {
         let deadline = timeline.now + Self.healingMax
         while timeline.failure == nil {
@@ -33,8 +34,16 @@ struct HealthProbe {
         guard timeline.failure == nil, world.running.count >= 3 else { return }
         let victim = world.random.pick(world.running)
         var waiting = promisedGroups()
-        victim.trace("is killed in a healthy cluster")
-        world.switchOff(victim.machine)
+        let hangs = victim.shards.threads.count > 1 && world.random.happens(percent: 50)
+        victim.trace("\(hangs ? "hangs" : "is killed") in a healthy cluster")
+        if hangs {
+            world.random.pick(victim.shards.threads).stall(for: Self.progressMax + 1000)
+            timeline.mark(.shardHung)
+            // The groups of the other shards work until the server falls silent.
+            timeline.run(until: timeline.now + 1000)
+        } else {
+            world.switchOff(victim.machine)
+        }
         let end = timeline.now + Self.progressMax
         while !waiting.isEmpty, timeline.now < end {
             for group in waiting { confirm(group) { waiting.removeAll { $0 == group } } }
@@ -61,8 +70,7 @@ struct HealthProbe {
             asker: asker.number, cluster: view.state, connected: Set(view.reachable + [view.own]),
             answers: [:])
         for process in world.running where survey.connected.contains(process.number) {
-            let response = try? process.shard.host?.respond(to: .listLeaderships)
-            survey.answers[process.number] = response.map { .init(process.report($0)) }
+            survey.answers[process.number] = .init(process.report(process.shards.leaderships))
         }
         // A server that has not got the latest changes yet cannot judge them.
         return view.state == world.history.state ? survey : nil
@@ -84,8 +92,10 @@ struct HealthProbe {
 
     private func confirm(_ group: GroupID, then finish: @escaping () -> Void) {
         for process in world.running
-        where process.shard.host?.node.replica(of: group)?.isReady == true {
-            process.shard.confirmLeadership(of: group) { if case .success = $0 { finish() } }
+        where process.shards.replica(of: group)?.isReady == true {
+            process.shards.thread(of: group).confirmLeadership(of: group) {
+                if case .success = $0 { finish() }
+            }
         }
     }
 }

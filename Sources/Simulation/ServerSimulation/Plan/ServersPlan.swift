@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CommitLog
+internal import Replication
 internal import SimulationCore
 
 /// The servers, settings and acts that a seed draws, with times in milliseconds.
@@ -46,14 +47,19 @@ struct ServersPlan {
     let repairs: RepairPlan
     /// `nil` for servers without a write-ahead log.
     let wal: WALSettings?
+    /// The numbers of log shards, of which each start of a server draws one.
+    let shardCounts: [Int]
+    /// Bounds that a long life reaches, often tiny.
+    private(set) var limits = HistoryLimits()
+    let journalSizeMax: UInt64
     let acts: [PlannedFault<ActKind>]
 
-    init(_ random: inout SplitMix64, serverCount wanted: Int?, allowsWAL: Bool) {
+    init(_ random: inout SplitMix64, _ options: ServersOptions) {
         // A generator of its own leaves the other draws of a seed as they are.
         var aside = random
         aside = SplitMix64(seed: ~aside.next())
         let drawn = random.pick([1, 1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6])
-        serverCount = wanted ?? drawn
+        serverCount = options.serverCount ?? drawn
         isStandalone = random.happens(percent: serverCount == 1 ? 60 : 10)
         let busy = random.time(4000...16_000)
         foundingTime =
@@ -85,7 +91,12 @@ struct ServersPlan {
         repairs = RepairPlan(&aside, serverCount: serverCount)
         acts = repairs.acts(
             with: Self.drawActs(&random, during: busy, around: idle), &aside, duration: duration)
-        wal = allowsWAL && aside.happens(percent: 70) ? Self.drawWAL(&aside) : nil
+        wal = options.allowsWAL && aside.happens(percent: 70) ? Self.drawWAL(&aside) : nil
+        shardCounts = options.shardCount.map { [$0] } ?? aside.pick([[1], [1, 2, 5]])
+        let isOld = repairs.termsMax < TermHistory.termsMax && aside.happens(percent: 50)
+        limits.termsMax = repairs.termsMax
+        if isOld { limits.configurationsMax = 3 }
+        journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
     }
 
     /// Limits so small that each is reached.

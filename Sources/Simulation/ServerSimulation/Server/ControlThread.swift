@@ -49,7 +49,7 @@ final class ControlThread {
     func receive(_ input: ControlInput) {
         submit { $0.receive(input) }
         guard case .observed(let change) = input, let command = change.hostCommand else { return }
-        process.shard.perform(.host(command))
+        process.shards.perform(.host(command))
     }
 
     /// Takes a new snapshot of the metadata log.
@@ -75,7 +75,7 @@ final class ControlThread {
         then reply: @escaping Completion<[UInt8]>
     ) {
         guard kind != ReportCall.kind.rawValue else {
-            return process.shard.ask(.listLeaderships) { [process] result in
+            return process.shards.ask(.listLeaderships) { [process] result in
                 reply(result.map { ReportCall.Response(process.report($0)).encoded })
             }
         }
@@ -145,10 +145,10 @@ final class ControlThread {
         case .topicsChanged(let topics): catalog.formUnion(topics.map(\.topic.id))
         case .replicas(.open(let specs, let areNew)):
             isBlocked = true
-            process.shard.open(specs, areNew: areNew) { [self] in resume() }
-        case .replicas(let command): process.shard.perform(command)
+            process.shards.open(specs, areNew: areNew) { [self] in resume() }
+        case .replicas(let command): process.shards.perform(command)
         case .ask(let request, let ticket):
-            process.shard.ask(request) { [self] in receive(.responded(ticket, $0)) }
+            process.shards.ask(request) { [self] in receive(.responded(ticket, $0)) }
         case .metadata(let command): perform(command)
         case .call(let server, let kind, let payload, let timeout, let ticket):
             process.peers.call(server, kind.rawValue, payload, timeout: timeout) { [self] in
@@ -167,14 +167,16 @@ final class ControlThread {
     private func perform(_ command: MetadataCommand) {
         switch command {
         case .append(let batch, let term, let ticket):
-            process.shard.append(batch, to: .metadata, inTerm: term) { [self] result in
+            process.shards.thread(of: .metadata).append(batch, to: .metadata, inTerm: term) {
+                [self] result in
                 receive(.committed(ticket, result.map(\.offsets.upperBound)))
             }
         case .confirm(let ticket):
-            process.shard.confirmLeadership(of: .metadata) { [self] in
+            process.shards.thread(of: .metadata).confirmLeadership(of: .metadata) { [self] in
                 receive(.committed(ticket, $0))
             }
-        case .deleteRecords(let offset): process.shard.deleteRecords(of: .metadata, before: offset)
+        case .deleteRecords(let offset):
+            process.shards.thread(of: .metadata).deleteRecords(of: .metadata, before: offset)
         case .rebuildIndex: break
         }
     }

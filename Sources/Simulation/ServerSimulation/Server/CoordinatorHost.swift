@@ -68,7 +68,7 @@ final class CoordinatorHost {
             group: .consumerGroups, topic: GroupsTopic.name,
             content: .own(folder: "groups", logGroup: 1, LogSettings()),
             place: ReplicaPlace(only: process.identity.replica), hasPeers: false)
-        let log = try process.shard.openInternal(spec)
+        let log = try process.shards.thread(of: spec.group).openInternal(spec)
         guard process.hasPeers else { return }
         var core = GroupCore(settings: GroupSettings(), seed: 0)
         try log.forEachRecord(from: .zero, of: spec.name) { record throws(Fault) in
@@ -105,7 +105,7 @@ final class CoordinatorHost {
             pass(.stop, to: tenures.remove(at: place))
         }
         guard !isMoving, let term = terms[group],
-            let log = process.shard.host?.node.replica(of: group)?.log.snapshot
+            let log = process.shards.replica(of: group)?.log.snapshot
         else { return }
         let core = GroupCore(settings: GroupSettings(), seed: process.random.next())
         var node = GroupNode(core, snapshotSizeMin: process.world.plan.groupSnapshotBytes)
@@ -120,7 +120,7 @@ final class CoordinatorHost {
             guard process.machine.isDamaged else {
                 return process.timeline.fail("\(process.name) cannot load groups: \(error)")
             }
-            process.shard.perform(.host(.check(group)))
+            process.shards.perform(.host(.check(group)))
             return process.after(100) { [self] in review(group) }
         }
         if !process.machine.isLost {
@@ -170,7 +170,9 @@ final class CoordinatorHost {
                 }
                 caller(response)
             case .append(let batch, let id):
-                process.shard.append(batch, to: tenure.group, inTerm: tenure.term) {
+                process.shards.thread(of: tenure.group).append(
+                    batch, to: tenure.group, inTerm: tenure.term
+                ) {
                     [self] result in
                     process.after(0) { [self] in
                         pass(.appended(id, result.map(\.offsets)), to: tenure)
@@ -178,7 +180,8 @@ final class CoordinatorHost {
                 }
             case .moveLogStart(let offset):
                 process.timeline.mark(.groupSnapshot)
-                process.shard.deleteRecords(of: tenure.group, before: offset)
+                process.shards.thread(of: tenure.group).deleteRecords(
+                    of: tenure.group, before: offset)
             case .confirmDeleted(let topics): confirmDeleted(topics, for: tenure)
             case .observe, .appendFailed, .snapshotFailed: break
             }
@@ -217,15 +220,15 @@ final class CoordinatorHost {
         guard let first = batches.first else { return finishMove() }
         guard let batch = first else { return copy(batches.dropFirst()) }
         let group = GroupID(topic: GroupsTopic.id, partition: batches.startIndex)
-        process.shard.append(batch, to: group) { [self] result in
+        process.shards.thread(of: group).append(batch, to: group) { [self] result in
             guard case .success = result else { return process.after(100) { [self] in move() } }
             process.after(0) { [self] in copy(batches.dropFirst()) }
         }
     }
 
     private func finishMove() {
-        process.shard.perform(.release([.consumerGroups], because: ReplicaCallers.notLeader))
-        process.shard.ask(.flush) { [self] _ in
+        process.shards.perform(.release([.consumerGroups], because: ReplicaCallers.notLeader))
+        process.shards.ask(.flush) { [self] _ in
             do throws(FileError) {
                 try process.directory.fileSystem.rename(folder, to: folder + ".moved")
                 try process.directory.fileSystem.syncDirectory(process.directory.path)

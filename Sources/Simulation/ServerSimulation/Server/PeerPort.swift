@@ -61,7 +61,7 @@ final class PeerPort {
         process.timeline.report.digest.mix(UInt64(bytes.count))
         process.world.network.send(over: connection, from: process, mayBeLost: true) { receiver in
             do throws(PeerMessageError) {
-                receiver.shard.receive(try NodeMessage(decoding: EntryBytes(copying: bytes)))
+                receiver.shards.receive(try NodeMessage(decoding: EntryBytes(copying: bytes)))
             } catch {
                 receiver.timeline.fail("\(receiver.name) cannot decode a message: \(error)")
             }

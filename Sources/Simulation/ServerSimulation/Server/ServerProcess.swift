@@ -24,11 +24,12 @@ final class ServerProcess {
     /// Whether the server has entered its cluster after this start.
     private(set) var isReady = false
 
-    private(set) lazy var shard = ShardThread(self)
+    private(set) lazy var shards = ShardSet(self, count: shardCount)
     private(set) lazy var control = ControlThread(self)
     private(set) lazy var coordinators = CoordinatorHost(self)
     private(set) lazy var peers = PeerPort(self)
     private var hasEnded = false
+    private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.
     private let uptime: Int64
 
@@ -46,6 +47,10 @@ final class ServerProcess {
         identity = NodeIdentity(store: directory.storeID, membership: membership)
         random = world.random.fork()
         uptime = random.time(0...1_000_000)
+        let counts = world.plan.shardCounts
+        shardCount = counts.count == 1 ? counts[0] : random.pick(counts)
+        if machine.shardCount ?? shardCount != shardCount { timeline.mark(.shardCountChanged) }
+        machine.shardCount = shardCount
     }
 
     var number: UInt32 { identity.server }
@@ -100,7 +105,7 @@ final class ServerProcess {
         if let admission {
             policy.setMembers(admission.peers(of: identity.store), lastServer: admission.lastServer)
         }
-        try shard.open()
+        try shards.open()
         try coordinators.open()
         var settings = ControlSettings(
             name: machine.name, identity: identity, layout: hasPeers ? .clustered : .standalone)
@@ -109,14 +114,17 @@ final class ServerProcess {
         settings.metadataSnapshotBytes = plan.metadataSnapshotBytes
         settings.featureLevelMax = machine.featureLevelMax
         settings.holdsGroupLog = coordinators.isMoving
-        let metadata = try shard.openInternal(
+        let metadata = try shards.thread(of: .metadata).openInternal(
             .metadata(of: identity, segmentSize: plan.metadataSnapshotBytes * 2, hasPeers: hasPeers)
         )
         world.history.read(metadata, of: self)
         if metadata.highWatermark.rawValue < world.history.end { timeline.mark(.startedBehind) }
         let isAlone = try control.open(settings, metadata: metadata)
         // A real server holds its replicas back until the others have accepted it.
-        if !isAlone { shard.stall(for: random.time(0...300)) }
+        if !isAlone {
+            let pause = random.time(0...300)
+            for thread in shards.threads { thread.stall(for: pause) }
+        }
         join()
     }
 
@@ -145,7 +153,7 @@ final class ServerProcess {
             after(0) { [self] in
                 timeline.mark(.handedOver)
                 control.stop()
-                shard.close()
+                shards.close()
                 world.crash(machine, .kill, downFor: pause)
                 afterwards()
             }
@@ -157,7 +165,7 @@ final class ServerProcess {
         guard !hasEnded else { return }
         hasEnded = true
         control.end()
-        shard.end()
+        shards.end()
         coordinators.end()
         peers.end()
     }

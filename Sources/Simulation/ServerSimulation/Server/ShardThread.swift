@@ -13,7 +13,7 @@ internal import Replication
 internal import SimulatedDisk
 internal import SimulationCore
 
-/// The owner of a server's ``HostCore/ReplicaHost``: takes commands in order after a delay, and does the
+/// The owner of one ``HostCore/ReplicaHost`` of a server: takes commands in order after a delay, and does the
 /// I/O of its replicas.
 final class ShardThread {
     /// A command of the control plane; while it is not due, the others wait behind it.
@@ -31,6 +31,8 @@ final class ShardThread {
     private unowned let process: ServerProcess
     private var commands: [(ReplicaHost) -> Void] = []
     private var backlog: Deque<Order> = []
+    /// The recipients of the permits that wait for the journal, in the first shard.
+    private var permits: Deque<(DiscardPermit) -> Void> = []
     /// The groups whose release is commanded and not done.
     private var releasing: Set<GroupID> = []
     /// The replicas that are not open.
@@ -48,34 +50,17 @@ final class ShardThread {
 
     private static let diskFull = Fault(.diskFull, "the disk is full")
 
-    init(_ process: ServerProcess) {
+    /// A thread with the records of its groups in the journal.
+    init(_ node: ReplicaNode, records: [HardStateRecord], in process: ServerProcess) {
         self.process = process
         (waker, timer) = (Alarm(process), Alarm(process))
+        host = ReplicaHost(node, leaderPause: process.world.plan.leaderPause)
+        for record in records where !record.isForgotten { self.records[record.group] = record }
     }
 
     private var world: World { process.world }
 
     // MARK: Opening
-
-    /// Opens the journal of votes, and replays the write-ahead log.
-    func open() throws(Fault) {
-        let journal = try process.directory.openJournal(now: process.time.wall) { error, _ in
-            process.timeline.fail("the journal of \(process.name) is damaged: \(error)")
-        }
-        var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
-        settings.housekeepingMilliseconds = world.plan.housekeeping
-        let node = ReplicaNode(settings, journal: journal, now: process.time)
-        if let wal = world.plan.wal {
-            let folder = process.directory.wal
-            let found = try folder.recover(expectedBy: journal) { $0.map { $0.run() } }
-            if found.recordCount > 0 { process.timeline.mark(.walReplayed) }
-            node.use(
-                WriteAheadLog(
-                    in: folder, settings: wal, parked: found.parked, seed: process.random.next()))
-        }
-        host = ReplicaHost(node, leaderPause: world.plan.leaderPause)
-        for record in journal.records where !record.isForgotten { records[record.group] = record }
-    }
 
     /// Opens a log of the server's own, and returns its committed records.
     func openInternal(_ spec: ReplicaSpec) throws(Fault) -> LogSnapshot {
@@ -90,7 +75,7 @@ final class ShardThread {
             world.replicas.checkOpening(of: folder, spec.name, at: process)
         }
         var spec = spec
-        spec.termsMax = world.plan.repairs.termsMax
+        spec.limits = world.plan.limits
         return try spec.open(
             in: process.directory, record: records[spec.group], now: process.time.wall,
             seed: process.random.next())
@@ -167,6 +152,7 @@ final class ShardThread {
     }
 
     private func runBacklog(_ host: ReplicaHost) {
+        while !permits.isEmpty, let permit = host.permitDiscard() { permits.removeFirst()(permit) }
         while let order = backlog.first, order.isDue(host) {
             backlog.removeFirst().run(host)
         }
@@ -180,42 +166,63 @@ final class ShardThread {
         submit { $0.receive(message) }
     }
 
-    /// Performs a command other than an opening.
-    func perform(_ command: ReplicaCommand) {
-        switch command {
-        case .open: preconditionFailure("an opening blocks its caller")
-        case .release(let groups, _):
-            releasing.formUnion(groups)
-            order {
-                !$0.isSyncing(any: groups) && $0.mayDiscard()
-            } run: { [self] host in
-                for group in groups { release(group, from: host) }
-            }
-        case .remove(let folders):
-            order {
-                $0.mayDiscard()
-            } run: { [self] host in
-                for folder in host.filterRemovable(folders) {
-                    process.after(3 * process.diskTime()) { [self] in remove(folder) }
-                }
-            }
-        case .configure(let groups, let settings):
-            order { [self] host in for group in groups { configure(group, settings, at: host) } }
-        case .host(let command) where command.isUrgent: submit { $0.perform(command) }
-        case .host(let command): order { $0.perform(command) }
+    func release(_ groups: [GroupID]) {
+        releasing.formUnion(groups)
+        discard(groups) { [self] host, permit in
+            for group in groups { release(group, from: host, by: permit) }
         }
     }
 
-    private func release(_ group: GroupID, from host: ReplicaHost) {
+    func remove(_ folders: [ReplicaFolder]) {
+        discard([]) { [self] host, permit in
+            for folder in host.filterRemovable(folders, by: permit) {
+                process.after(3 * process.diskTime()) { [self] in remove(folder) }
+            }
+        }
+    }
+
+    /// Queues an order that waits for a permit of the first shard, and for the syncs of some groups.
+    private func discard(
+        _ groups: [GroupID], run: @escaping (ReplicaHost, DiscardPermit) -> Void
+    ) {
+        var permit: DiscardPermit?
+        let first = process.shards.thread(of: .metadata)
+        first.submit { [self] host in
+            first.permits.append { [self] issued in
+                permit = issued
+                if first !== self { submit(runBacklog) }
+            }
+            first.runBacklog(host)
+        }
+        order {
+            permit != nil && (groups.isEmpty || !$0.isSyncing(any: groups))
+        } run: { host in
+            if let permit { run(host, permit) }
+        }
+    }
+
+    func configure(_ groups: [GroupID], _ settings: TopicSettings) {
+        order { [self] host in for group in groups { configure(group, settings, at: host) } }
+    }
+
+    func perform(_ command: HostCommand) {
+        if command.isUrgent {
+            submit { $0.perform(command) }
+        } else {
+            order { $0.perform(command) }
+        }
+    }
+
+    private func release(_ group: GroupID, from host: ReplicaHost, by permit: DiscardPermit) {
         releasing.remove(group)
         revivals.removeAll { $0.spec.group == group }
         host.repairs.forget(group)
         guard let callers = host.node.replica(of: group)?.callers else { return }
         process.trace("releases \(callers.spec.name)")
-        if let folder = callers.spec.folder, !host.keepsReleased {
+        if let folder = callers.spec.folder, permit != .withheld {
             world.replicas.noteRelease(of: folder, at: process)
         }
-        host.remove(group, forgetting: true)
+        host.remove(group, discardingBy: permit)
         records[group] = nil
         callers.abandon()
         process.coordinators.note(group, leading: nil)
@@ -417,9 +424,11 @@ final class ShardThread {
         let capacity = ServerCapacity(totalBytes: total, freeBytes: isFull ? 0 : total)
         if capacity != reported.capacity { report(.capacity(capacity)) }
         reported = (isFull, capacity)
-        if host.node.awakeCount == 0, process.hasPeers { process.timeline.mark(.allQuiet) }
+        if process.hasPeers, process.shards.hosts.allSatisfy({ $0.node.awakeCount == 0 }) {
+            process.timeline.mark(.allQuiet)
+        }
         let kept = host.takeKept()
-        if !kept.isEmpty { perform(.remove(kept)) }
+        if !kept.isEmpty { remove(kept) }
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         for replica in host.node.sortedReplicas where !replica.isSyncing {
             guard let failure = replica.log.failure, let callers = replica.callers else { continue }
@@ -437,7 +446,7 @@ final class ShardThread {
 
     private func close(_ replica: Replica, at host: ReplicaHost) {
         guard let callers = replica.callers else { return }
-        host.remove(replica.group, forgetting: false)
+        host.remove(replica.group)
         callers.abandon()
         revivals.append(Revival(spec: callers.spec))
     }
@@ -449,7 +458,7 @@ final class ShardThread {
         let due = revivals.filter(isDue)
         revivals.removeAll(where: isDue)
         for revival in due {
-            records[revival.spec.group] = host.node.journal.record(of: revival.spec.group)
+            records[revival.spec.group] = host.node.journalRecord(of: revival.spec.group)
             switch openPartition(revival) {
             case .success(let replica):
                 process.timeline.mark(.logReopened)
@@ -521,14 +530,12 @@ final class ShardThread {
                 turn()
             } while (round != nil || !walWork.isEmpty) && process.isAlive
         }
-        // The next start removes what is left.
-        if process.isAlive { try? host.node.closeWAL(in: process.directory.wal) }
         for replica in host.node.sortedReplicas where process.isAlive {
-            host.remove(replica.group, forgetting: false)
+            host.remove(replica.group)
             // A full disk may refuse it; the next start recovers the log.
             try? replica.close()
         }
     }
 
-    func end() { (host, commands, backlog, round, walWork) = (nil, [], [], nil, [:]) }
+    func end() { (host, commands, backlog, permits, round, walWork) = (nil, [], [], [], nil, [:]) }
 }

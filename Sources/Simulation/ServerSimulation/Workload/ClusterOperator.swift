@@ -16,6 +16,8 @@ final class ClusterOperator {
     private var random: SplitMix64
     /// The members whose disks were lost together with a majority.
     private var lost: Set<UInt32> = []
+    /// The successors of damaged stores that were given up; one may have been admitted just then.
+    private var abandoned: [StoreID] = []
     /// The time before which each kind of repair is not asked for again.
     private var nextRepair: [String: Int64] = [:]
 
@@ -106,7 +108,7 @@ final class ClusterOperator {
             && world.running.allSatisfy { process in
                 process.isReady && !process.coordinators.isMoving
                     && process.control.node?.lacksEvents == false
-                    && process.shard.host?.repairs.failures.isEmpty == true
+                    && process.shards.failures.isEmpty
                     && process.control.node?.view.state.servers.map(\.number) == numbers
             }
     }
@@ -115,7 +117,7 @@ final class ClusterOperator {
     private func needs(_ servers: Set<UInt32>, _ group: GroupID) -> Bool {
         var sets = state.placement(of: group).map { [$0.wanted.voters] } ?? []
         for process in world.running {
-            guard let members = process.shard.host?.node.replica(of: group)?.raft.configuration
+            guard let members = process.shards.replica(of: group)?.raft.configuration
             else {
                 continue
             }
@@ -163,6 +165,7 @@ final class ClusterOperator {
             let number = state.servers.first(where: { $0.store == machine.store })?.number,
             (try? state.checkReplaceable(number, without: [number])) == nil
         else { return }
+        abandoned += [machine.store?.successor].compactMap(\.self)
         lose([number], on: [machine], survivors: world.running)
     }
 
@@ -175,7 +178,7 @@ final class ClusterOperator {
                 continue
             }
             let kept = survivors.filter { placement.wanted.servers.contains($0.number) }
-                .compactMap { $0.shard.host?.node.replica(of: group)?.log.highWatermark }
+                .compactMap { $0.shards.replica(of: group)?.log.highWatermark }
             world.records.noteLoss(of: group, from: kept.max() ?? .zero)
             world.offsets.noteLoss(of: group)
             if lost.isSuperset(of: placement.wanted.voters) {
@@ -183,7 +186,7 @@ final class ClusterOperator {
             }
         }
         // The deletion of a topic may be lost with the servers, so that the topic comes back.
-        for replica in survivors.flatMap({ $0.shard.host?.node.sortedReplicas ?? [] })
+        for replica in survivors.flatMap(\.shards.replicas)
         where replica.group != .metadata && state.placement(of: replica.group) == nil {
             world.records.noteLoss(of: replica.group, from: replica.log.highWatermark)
         }
@@ -201,7 +204,10 @@ final class ClusterOperator {
         timeline.after(500) { [self] in keepUp() }
         giveUpIrreplaceable()
         // A damaged store comes back as its successor, without an operator.
-        let dead = world.plan.repairs.damagesFiles ? [] : world.deadServers
+        let dead = world.deadServers.filter { number in
+            !world.plan.repairs.damagesFiles
+                || state.server(number).map { abandoned.contains($0.store) } == true
+        }
         if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {
             return recover(without: lost.union(dead))
         }

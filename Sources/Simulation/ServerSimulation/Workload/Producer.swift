@@ -101,7 +101,7 @@ final class Producer {
         let buffer = builder.finish(nextCapacity: 0)
         BatchHeader.number(
             buffer.mutableBytes, producerID: id, epoch: 0, baseSequence: batch.sequence)
-        process.shard.append(buffer, to: batch.group) { [self] result in
+        process.shards.thread(of: batch.group).append(buffer, to: batch.group) { [self] result in
             if case .success(let appended) = result {
                 process.trace(
                     "acknowledges offset \(appended.offsets.lowerBound) of \(batch.group)")

@@ -41,7 +41,7 @@ struct Chaos {
                 machine.process?.control.stall(for: duration(10...2500))
             }
             if random.happens(percent: 40) {
-                machine.process?.shard.stall(for: duration(10...1500))
+                machine.process?.shards.stall(for: duration(10...1500), &random)
             }
         case .slowDisk:
             machine.slowness = random.pick([10, 40])

@@ -35,11 +35,11 @@ struct FileDamage {
         let processes = world.running.filter { damaged == nil || $0.machine === damaged }
         guard !processes.isEmpty else { return }
         let process = random.pick(processes)
-        let replicas = process.shard.host?.node.sortedReplicas.filter(isDispensable) ?? []
+        let replicas = process.shards.replicas.filter(isDispensable)
         guard process.isReady, !replicas.isEmpty else { return }
         // A replica whose disk has failed is no sound copy either.
         let others = world.running.filter { $0 !== process }
-        guard others.allSatisfy({ $0.shard.host?.repairs.failures.isEmpty != false }) else {
+        guard others.allSatisfy(\.shards.failures.isEmpty) else {
             return
         }
         if world.plan.wal != nil, random.happens(percent: 25), damageWAL(of: process) { return }
@@ -48,9 +48,7 @@ struct FileDamage {
             replicas.flatMap { Array(repeating: $0, count: $0.log.nextOffset > .zero ? 6 : 1) })
         let (fault, moment) = (random.pick(Fault.allCases), random.pick(Moment.allCases))
         // A crash hides the loss of entries that the journal does not know of yet.
-        let record = process.shard.host?.node.journal.record(of: replica.group)
-        guard record?.durable.index == replica.log.lastIndex,
-            process.shard.host?.node.isSynced == true,
+        guard process.shards.isVouched(replica), process.shards.isSynced,
             fault != .deleteVotes || moment != .running && isReplaceable(process),
             replica.group != .metadata || isReplaceable(process)
         else { return }
@@ -77,12 +75,9 @@ struct FileDamage {
     private mutating func damageWAL(of process: ServerProcess) -> Bool {
         let (machine, folder) = (process.machine, process.directory.wal.path)
         // As in a store, damage at the end hides entries that the journal does not know of yet.
-        guard let node = process.shard.host?.node, node.isSynced, isReplaceable(process),
-            node.writeAheadLog?.hasRecords == true,
-            node.sortedReplicas.allSatisfy({
-                isDispensable($0)
-                    && node.journal.record(of: $0.group)?.durable.index == $0.log.lastIndex
-            })
+        let shards = process.shards
+        guard shards.isSynced, isReplaceable(process), shards.hasWALRecords,
+            shards.replicas.allSatisfy({ isDispensable($0) && shards.isVouched($0) })
         else { return false }
         machine.isDamaged = true
         world.timeline.mark(.walDamaged)
@@ -166,12 +161,12 @@ struct FileDamage {
 extension World {
     /// Whether a machine's server runs with its place in the cluster, and all its logs are sound.
     func isHealed(_ machine: Machine) -> Bool {
-        guard let process = machine.process, process.isReady, let host = process.shard.host,
-            history.state.movingCount == 0, deadServers.isEmpty, host.repairs.failures.isEmpty
+        guard let process = machine.process, process.isReady,
+            history.state.movingCount == 0, deadServers.isEmpty, process.shards.failures.isEmpty
         else { return false }
         let names = ["/data", "/data/partitions"].flatMap { (try? machine.disk.list($0)) ?? [] }
         return !names.contains(where: DataDirectory.isAside)
-            && host.node.sortedReplicas.allSatisfy { replica in
+            && process.shards.replicas.allSatisfy { replica in
                 !replica.raft.hasFailed && !replica.raft.hasLostEntries
                     && replica.damagedStores.isEmpty
             }

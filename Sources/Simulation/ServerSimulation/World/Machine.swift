@@ -30,6 +30,8 @@ final class Machine {
     var skew: Int64 = 0
     /// The factor by which syncs take longer than usual.
     var slowness: Int64 = 1
+    /// The number of log shards at the last start.
+    var shardCount: Int?
     var isDiskFull = false
     /// Whether a write or a sync may have failed since the last restart by an operator.
     var isDiskFailing = false

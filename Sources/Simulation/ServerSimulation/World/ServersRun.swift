@@ -22,8 +22,7 @@ struct ServersRun {
         self.seed = seed
         self.options = options
         var random = SplitMix64(seed: seed)
-        let plan = ServersPlan(
-            &random, serverCount: options.serverCount, allowsWAL: options.allowsWAL)
+        let plan = ServersPlan(&random, options)
         world = World(plan, timeline: Timeline(options), random: random.fork())
         cluster = ClusterOperator(in: world)
     }

@@ -2,6 +2,7 @@
 
 internal import Bytes
 package import Disk
+internal import Sharing
 
 /// Lets small appends to many logs share one sync: a redo log of the bytes of their stores.
 ///
@@ -14,61 +15,53 @@ package import Disk
 /// writes the records to their stores before any log opens. Whenever a record is not possible, the log
 /// is synced by its own ``SyncTicket``, so no failure here fails a log.
 ///
-/// The thread that owns the logs makes all calls, which do no I/O, and runs the work that they return on
-/// other threads: one batch and one upkeep at a time.
+/// Each log shard has one of these for its logs, and all share a ``WALWriter``. The shard's thread makes
+/// all calls, which do no I/O, and runs the work that they return on other threads: one commit and one
+/// upkeep at a time.
 package final class WriteAheadLog {
-    /// A batch in flight.
+    /// The records that wait for one batch.
     private struct Flight {
-        let sequence: UInt64
+        var sequence: UInt64 = 0
         var parts: [(log: Log, redo: LogRedo, extent: Log.RecordedExtent)] = []
     }
 
-    /// Milliseconds in which more than two logs must be written; fewer sync as fast on their own.
-    private static let activityTime: Int64 = 1000
-    /// Milliseconds between two looks for parked records of deleted logs.
-    private static let sweepPause: Int64 = 10_000
-
-    package let folder: WALFolder
     /// Whether a start will know that the manifest must exist; no batch is written before.
     package var isAnnounced = false
     /// Whether the owner is about to stop, so that all records are flushed and no more are made.
     package var isClosing = false
     /// Whether the owner has to announce the log: see ``isAnnounced``.
-    package var needsAnnouncement: Bool { files.isSound && !isAnnounced && !isClosing }
+    package var needsAnnouncement: Bool {
+        !isAnnounced && !isClosing && writer.sequencer.with { $0.files.isSound }
+    }
     /// Whether to keep at most four files, since the disk is nearly full.
     package var isShortOfSpace: Bool {
-        get { files.isShortOfSpace }
-        set { files.isShortOfSpace = newValue }
+        get { writer.sequencer.with { $0.files.isShortOfSpace } }
+        set { writer.sequencer.with { $0.files.isShortOfSpace = newValue } }
     }
 
+    package let writer: WALWriter
+    private let shard: Int
     private let share: WALShare
-    private var files: WALFiles
     private var pins: WALPins
     private var logCount = 0
-    /// The last three logs that were written, the latest first.
-    private var activity: [(log: ObjectIdentifier, time: Int64)] = []
+    /// The last three logs that were written and their times, the latest first.
+    private var (activeLogs, activeTimes): ([ObjectIdentifier], [Int64]) = ([], [])
     /// The logs that wait for a batch.
     private var queue: [Log] = []
     private var flight: Flight?
     private var isKeeping = false
-    private var previousTable: [UInt8] = []
-    /// The sequence numbers of the next batch, and after the last durable one.
-    private var (nextSequence, durableEnd): (UInt64, UInt64) = (0, 0)
-    /// The size of all batches so far, and of their records.
-    private var (batchBytes, recordedBytes): (UInt64, UInt64) = (0, 0)
-    private var parked: Set<String>
-    private var nextSweep = Int64.min
+    /// The writer's state at the last call of ``beginBatch(at:)``.
+    private var (batchBytes, needsRelease): (UInt64, Bool) = (0, false)
+    private var recordedBytes: UInt64 = 0
 
-    /// A write-ahead log without files, which it makes when they are first needed.
-    ///
-    /// - Parameters:
-    ///   - parked: The result of ``WALFolder/clear()``.
-    ///   - seed: Secret, and different at each start.
-    package init(in folder: WALFolder, settings: WALSettings, parked: [String], seed: UInt64) {
-        self.folder = folder
-        self.parked = Set(parked)
+    /// A shard's part of a write-ahead log, with its share of the limits.
+    package init(_ writer: WALWriter, shard: Int = 0) {
+        self.writer = writer
+        self.shard = shard
+        var settings = writer.settings
+        settings.copyBytesMax /= writer.shardCount
+        settings.scanBytesMax /= UInt64(writer.shardCount)
         share = WALShare(settings)
-        files = WALFiles(settings, seed: seed)
         pins = WALPins(share)
     }
 
@@ -80,7 +73,7 @@ package final class WriteAheadLog {
         precondition(!pins.holds(name), "\(name) is opened before its records are parked")
         log.redo = LogRedo(folder: name, share)
         logCount += 1
-        parked.remove(name)
+        writer.sequencer.with { _ = $0.parked.remove(name) }
     }
 
     /// Lets go of a log; its records are flushed or parked without it.
@@ -97,8 +90,9 @@ package final class WriteAheadLog {
     }
 
     private func name(of directory: String) -> String? {
-        guard directory.hasPrefix(folder.logsPath + "/") else { return nil }
-        let name = String(directory.dropFirst(folder.logsPath.count + 1))
+        let parent = writer.folder.logsPath + "/"
+        guard directory.hasPrefix(parent) else { return nil }
+        let name = String(directory.dropFirst(parent.count))
         return WALRecord.isFolderName(name) ? name : nil
     }
 
@@ -108,12 +102,12 @@ package final class WriteAheadLog {
     package func offer(_ log: Log, at now: Int64) -> Bool {
         guard let redo = log.redo else { return false }
         let id = ObjectIdentifier(redo)
-        if let place = activity.firstIndex(where: { $0.log == id })
-            ?? (activity.count == 3 ? 2 : nil)
-        {
-            activity.remove(at: place)
+        if let place = activeLogs.firstIndex(of: id) ?? (activeLogs.count == 3 ? 2 : nil) {
+            activeLogs.remove(at: place)
+            activeTimes.remove(at: place)
         }
-        activity.insert((id, now), at: 0)
+        activeLogs.insert(id, at: 0)
+        activeTimes.insert(now, at: 0)
         let way = log.syncWay
         if way == .record, !redo.isQueued {
             redo.isQueued = true
@@ -122,34 +116,45 @@ package final class WriteAheadLog {
         return way != .ticket
     }
 
-    private func isWanted(at now: Int64) -> Bool {
-        !isClosing && activity.count == 3 && now - activity[2].time < Self.activityTime
-    }
-
     // MARK: Batches
 
-    /// Begins a batch with the logs that wait, unless one is in flight; the owner calls this each turn.
+    /// Adds the logs that wait to a batch, unless some are in flight; the owner calls this each turn.
     ///
-    /// - Returns: The batch with its logs, and the logs that need a ticket after all.
-    package func beginBatch(at now: Int64) -> (batch: WALBatch?, logs: [Log], refused: [Log]) {
-        share.isOpen = isAnnounced && files.hasRoom && isWanted(at: now)
-        guard flight == nil, !queue.isEmpty else { return (nil, [], []) }
-        var flight = Flight(sequence: nextSequence)
-        var (table, contents, refused): ([UInt8], [[UInt8]], [Log]) = ([], [], [])
-        var (size, room): (Int, Int?) = (WALBatch.fixedSize + previousTable.count, nil)
-        var takenCount = 0
+    /// - Returns: The commit with its logs, and the logs that need a ticket after all.
+    package func beginBatch(at now: Int64) -> (commit: WALCommit?, logs: [Log], refused: [Log]) {
+        writer.sequencer.with { sequencer in
+            sequencer.shards[shard].activity.replaceSubrange(0..., with: activeTimes)
+            share.isOpen =
+                isAnnounced && !isClosing && sequencer.files.hasRoom && sequencer.isWanted(at: now)
+            defer {
+                (batchBytes, needsRelease) = (sequencer.batchBytes, sequencer.files.needsRelease)
+            }
+            guard flight == nil, !queue.isEmpty else { return (nil, [], []) }
+            let (flight, refused) = takeQueue(into: &sequencer, at: now)
+            guard !flight.parts.isEmpty else { return (nil, [], refused) }
+            self.flight = flight
+            let commit = WALCommit(writer: writer, sequence: flight.sequence)
+            return (commit, flight.parts.map(\.log), refused)
+        }
+    }
+
+    /// Takes logs from the queue until their batch is full.
+    private func takeQueue(
+        into sequencer: inout WALSequencer, at now: Int64
+    ) -> (Flight, refused: [Log]) {
+        var (flight, refused, takenCount) = (Flight(), [Log](), 0)
         for log in queue {
             var way = log.syncWay
             if way == .record, let redo = log.redo {
-                let needed = size + WALRecord.rowSize(folder: redo.folder) + redo.copy.count
-                room = room ?? files.room(atLeast: needed, nextSequence: nextSequence)
-                // The next batch repeats the table.
-                let fits = needed <= room ?? 0 && table.count < share.settings.batchSizeMax / 4
-                if fits {
-                    size = needed
-                    contents.append(record(log, redo, into: &table, at: now))
+                let size = WALRecord.rowSize(folder: redo.folder) + redo.copy.count
+                let before = sequencer.batchBytes
+                if let sequence = sequencer.reserve(size, mayOpen: flight.parts.isEmpty, at: now) {
+                    redo.forgetStores(before: sequencer.files.manifest.firstSequence)
+                    let (row, bytes) = record(log, redo, sequence, after: before, at: now)
+                    sequencer.add(row, bytes, of: shard)
+                    flight.sequence = sequence
                     flight.parts.append((log, redo, log.recordedExtent))
-                } else if contents.isEmpty {
+                } else if flight.parts.isEmpty {
                     way = .ticket
                 } else {
                     break
@@ -160,47 +165,32 @@ package final class WriteAheadLog {
             takenCount += 1
         }
         queue.removeFirst(takenCount)
-        guard !contents.isEmpty else { return (nil, [], refused) }
-        let place = files.take(WALBatch.padded(size), at: now)
-        let batch = WALBatch(
-            file: place.file, position: place.position, nonce: place.nonce, sequence: nextSequence,
-            table: table, previousTable: previousTable, contents: contents)
-        (self.flight, previousTable) = (flight, table)
-        nextSequence += 1
-        batchBytes += UInt64(WALBatch.padded(size))
-        return (batch, flight.parts.map(\.log), refused)
+        return (flight, refused)
     }
 
-    /// Takes a log's copy for the next batch, and adds its row to the table.
+    /// Takes a log's copy for a batch, which follows batches of some bytes.
     private func record(
-        _ log: Log, _ redo: LogRedo, into table: inout [UInt8], at now: Int64
-    ) -> [UInt8] {
-        redo.forgetStores(before: files.manifest.firstSequence)
+        _ log: Log, _ redo: LogRedo, _ sequence: UInt64, after batchBytes: UInt64, at now: Int64
+    ) -> (WALRecord, [UInt8]) {
         let header = log.active.header
-        let (position, bytes) = redo.beginRecord(of: header, sequence: nextSequence) {
+        let (position, bytes) = redo.beginRecord(of: header, sequence: sequence) {
             let pin = WALPin(
-                sequence: nextSequence, time: now, batchBytes: batchBytes, store: log.active.store)
+                sequence: sequence, time: now, batchBytes: batchBytes, store: log.active.store)
             pins.add(pin, of: log)
             return pin
         }
-        WALRecord(
-            folder: redo.folder, store: WALRecord.Store(header), position: position,
-            length: bytes.count, checksum: CRC32C.checksum(bytes)
-        ).append(to: &table)
         recordedBytes += UInt64(bytes.count)
-        return bytes
+        let record = WALRecord(
+            folder: redo.folder, store: WALRecord.Store(header), position: position,
+            length: bytes.count, checksum: CRC32C.checksum(bytes))
+        return (record, bytes)
     }
 
-    /// Ends the batch in flight; a failed one acknowledges nothing, and no other follows it.
-    package func endBatch(_ result: Result<Void, FileError>, at now: Int64) {
+    /// Ends the commit in flight; a failed one acknowledges nothing.
+    package func endBatch(_ result: Result<Void, FileError>) {
         guard let flight = flight.take() else { preconditionFailure("no batch was begun") }
         let isDurable = (try? result.get()) != nil
-        if isDurable {
-            durableEnd = flight.sequence + 1
-        } else {
-            files.fail(at: now, nextSequence: nextSequence)
-            share.isOpen = false
-        }
+        if !isDurable { share.isOpen = false }
         for part in flight.parts {
             part.redo.endRecord(isDurable: isDurable)
             if isDurable { part.log.noteDurable(part.extent) }
@@ -213,7 +203,7 @@ package final class WriteAheadLog {
     package func flushTime(at now: Int64, running: Int) -> Int64? {
         pins.flushTime(
             at: now, running: running, batchBytes: batchBytes,
-            isUrgent: isClosing || files.needsRelease
+            isUrgent: isClosing || needsRelease
         )
     }
 
@@ -237,33 +227,24 @@ package final class WriteAheadLog {
 
     /// Begins the next step of upkeep, if one is due and none runs; the owner calls this each turn.
     package func beginUpkeep(at now: Int64) -> WALUpkeep? {
-        guard !isKeeping else { return nil }
-        let needed = min(pins.oldest()?.sequence ?? nextSequence, flight?.sequence ?? nextSequence)
-        var step =
-            isClosing
-            ? nil
-            : files.nextStep(
-                at: now, isWanted: isWanted(at: now), needed: needed, nextSequence: nextSequence)
-        step = step ?? pins.nextStep(at: now, files.manifest, end: durableEnd)
-        if step == nil, !parked.isEmpty, !isClosing, now >= nextSweep {
-            (step, nextSweep) = (.sweep, now + Self.sweepPause)
+        let needed = min(pins.oldest()?.sequence ?? .max, flight?.sequence ?? .max)
+        let step = writer.sequencer.with { sequencer in
+            sequencer.shards[shard].needed = needed == .max ? nil : needed
+            return sequencer.beginUpkeep(at: now, isClosing: isClosing) { manifest, end in
+                pins.nextStep(at: now, manifest, end: end)
+            }
         }
-        isKeeping = step != nil
-        return step.map { WALUpkeep(step: $0, folder: folder) }
+        guard let step else { return nil }
+        isKeeping = true
+        return WALUpkeep(step: step, folder: writer.folder)
     }
 
     /// Takes the outcome of an upkeep, and returns its failure for the owner to report.
     package func endUpkeep(_ outcome: WALUpkeep.Outcome, at now: Int64) -> WALError? {
         isKeeping = false
-        files.end(outcome, at: now, nextSequence: nextSequence)
+        writer.sequencer.with { $0.endUpkeep(outcome, at: now) }
         pins.end(outcome, at: now)
-        guard outcome.failure == nil else { return outcome.failure }
-        switch outcome.step {
-        case .reset: (previousTable, durableEnd) = ([], nextSequence)
-        case .park, .sweep: parked = Set(outcome.parked)
-        default: break
-        }
-        return nil
+        return outcome.failure
     }
 
     // MARK: State
@@ -271,18 +252,21 @@ package final class WriteAheadLog {
     /// Whether no batch or upkeep is in flight or waiting.
     package var isIdle: Bool { flight == nil && queue.isEmpty && !isKeeping }
 
-    /// Whether records are neither flushed nor parked.
+    /// Whether records of this shard are neither flushed nor parked.
     package var hasRecords: Bool { share.pinCount > 0 }
 
+    /// The figures of all shards, each as of its last call.
     package func figures(at now: Int64) -> WALFigures {
         var figures = WALFigures()
         figures.recordedBytes = recordedBytes
         figures.directBytes = share.writtenBytes - recordedBytes - UInt64(share.copiedBytes)
-        figures.fileBytes = UInt64(files.byteCount)
-        figures.parkedCount = parked.count
-        guard let oldest = pins.oldest() else { return figures }
-        figures.usedBytes = batchBytes - oldest.batchBytes
-        figures.oldestMilliseconds = now - oldest.time
-        return figures
+        if let oldest = pins.oldest() {
+            figures.usedBytes = batchBytes - oldest.batchBytes
+            figures.oldestMilliseconds = now - oldest.time
+        }
+        return writer.sequencer.with { sequencer in
+            sequencer.shards[shard].figures = figures
+            return sequencer.figures
+        }
     }
 }

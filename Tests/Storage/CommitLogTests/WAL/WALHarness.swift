@@ -12,7 +12,7 @@ import Testing
 final class WALHarness {
     /// I/O that was begun, and runs and ends in separate steps.
     enum Work {
-        case batch(WALBatch)
+        case batch(WALCommit)
         case ticket(Log, SyncTicket, isFlush: Bool)
         case upkeep(WALUpkeep)
     }
@@ -41,7 +41,8 @@ final class WALHarness {
         settings = WALSettings(size: WALSettings.sizes.lowerBound)
         (settings.fileSize, settings.fileCountMax, settings.recordSizeMax) = (32 << 10, 8, 2048)
         change(&settings)
-        wal = WriteAheadLog(in: folder, settings: settings, parked: [], seed: random.next())
+        wal = WriteAheadLog(
+            WALWriter(in: folder, settings: settings, parked: [], seed: random.next()))
         logSettings.commitRule = .byCaller
         logSettings.isMended = true
         try disk.createDirectory(folder.logsPath)
@@ -147,7 +148,7 @@ final class WALHarness {
         case .batch(let batch):
             let result = batch.run()
             endings.append { [unowned self] in
-                wal.endBatch(result, at: now)
+                wal.endBatch(result)
                 for log in recording where log.redo != nil { offer(log) }
             }
         case .ticket(let log, let ticket, let isFlush):
@@ -197,7 +198,8 @@ final class WALHarness {
         if let loss = recovery.loss, !acceptsLoss { throw loss }
         for replay in recovery.replays { try replay.run(acceptsLoss: acceptsLoss).get() }
         let parked = try retire()
-        wal = WriteAheadLog(in: folder, settings: settings, parked: parked, seed: random.next())
+        wal = WriteAheadLog(
+            WALWriter(in: folder, settings: settings, parked: parked, seed: random.next()))
     }
 
     @discardableResult

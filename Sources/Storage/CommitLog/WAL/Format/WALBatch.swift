@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
-package import Disk
+internal import Disk
 
 /// Records of many logs that become durable with one write and one sync; any thread may run it.
 ///
@@ -17,7 +17,7 @@ package import Disk
 ///
 /// The header ends with the two tables. The second one names the logs that a damaged batch concerns.
 /// Batches of a recycled file's earlier use, and a producer's imitation of one, lack the nonce.
-package struct WALBatch: Sendable {
+struct WALBatch: Sendable {
     /// The header of a batch that was read.
     struct Header {
         var sequence: UInt64
@@ -35,15 +35,15 @@ package struct WALBatch: Sendable {
     let position: Int
     let nonce: UInt64
     let sequence: UInt64
-    let table: [UInt8]
+    var table: [UInt8]
     let previousTable: [UInt8]
-    let contents: [[UInt8]]
+    var contents: [[UInt8]]
 
     /// The space that a batch of some bytes takes in its file.
     static func padded(_ size: Int) -> Int { (size + blockSize - 1) / blockSize * blockSize }
 
     /// Writes and syncs the batch; blocks.
-    package func run() -> Result<Void, FileError> {
+    func run() -> Result<Void, FileError> {
         let headerSize = Self.fixedSize + table.count + previousTable.count
         let size = Self.padded(contents.reduce(headerSize) { $0 + $1.count })
         var bytes = Self.header(
@@ -51,7 +51,7 @@ package struct WALBatch: Sendable {
         for content in contents { bytes += content }
         bytes += repeatElement(0, count: size - bytes.count)
         return Result { () throws(FileError) in
-            try file.write(bytes, at: UInt64(position))
+            try file.writeBlocks(bytes, at: UInt64(position))
             try file.sync()
         }
     }

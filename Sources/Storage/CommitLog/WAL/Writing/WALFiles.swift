@@ -80,6 +80,15 @@ struct WALFiles {
         return (live[current].file, position, live[current].nonce)
     }
 
+    /// Takes more room for the last batch, if its file is still the current one and has it.
+    mutating func extend(by size: Int, inFileWith nonce: UInt64) -> Bool {
+        guard let current, live[current].nonce == nonce, position + size <= settings.fileSize else {
+            return false
+        }
+        position += size
+        return true
+    }
+
     private mutating func close(through last: Int, _ nextSequence: UInt64) {
         for place in 0...last where live[place].end == nil {
             live[place].end = nextSequence

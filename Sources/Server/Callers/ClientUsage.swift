@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
+package import PartitionRuntime
 internal import Synchronization
 
 /// Counts what clients use of their quotas on this server.
@@ -31,17 +32,17 @@ public final class ClientUsage: Sendable {
     }
 
     /// The most clients that are counted at a time.
-    static let countersMax = 10_000
+    package static let countersMax = 10_000
 
     /// Whether there are quotas, so that servers without any need no lock.
     private let isOn = Atomic(false)
     private let state = Mutex(State())
     private let clock: BrokerClock
 
-    init(clock: BrokerClock) { self.clock = clock }
+    package init(clock: BrokerClock) { self.clock = clock }
 
     /// Replaces the quotas; what was used so far counts for the new ones.
-    func set(_ quotas: [ClientQuota]) {
+    package func set(_ quotas: [ClientQuota]) {
         state.withLock { state in
             state.quotas = QuotaTable(quotas)
             if quotas.isEmpty { state.allowances = [:] }
@@ -69,7 +70,7 @@ public final class ClientUsage: Sendable {
     }
 
     /// The clients that are counted now.
-    var counterCount: Int { state.withLock { $0.allowances.count } }
+    package var counterCount: Int { state.withLock { $0.allowances.count } }
 
     /// The most bytes that one answer to a client should have: ten seconds of the quota.
     public func answerSizeMax(for caller: Caller, clientID: String?) -> Int {

@@ -52,7 +52,7 @@ public final class Caller: Sendable {
     }
 
     /// The operations that the rules permit on a resource, whatever their mode.
-    func permittedOperations(on resource: Resource, by rules: AccessRules) -> OperationSet {
+    package func permittedOperations(on resource: Resource, by rules: AccessRules) -> OperationSet {
         let known = answers.withLock { answers in
             answers.version == rules.version ? answers.operations[resource] : nil
         }

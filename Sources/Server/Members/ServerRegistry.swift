@@ -67,7 +67,7 @@ public final class ServerRegistry: Sendable {
     }
 
     /// The number of readers of the changes.
-    var readerCount: Int { state.withLock { $0.readers.count } }
+    package var readerCount: Int { state.withLock { $0.readers.count } }
 
     private func publish(_ change: (inout ServerDirectory) -> [MemberEvent]) {
         state.withLock { state in

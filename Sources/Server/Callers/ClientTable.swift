@@ -2,6 +2,7 @@
 
 public import AccessCore
 public import ClusterCore
+public import PartitionRuntime
 internal import Records
 internal import Synchronization
 
@@ -26,7 +27,7 @@ public final class ClientTable: Sendable {
     /// Milliseconds for which a refusal is kept.
     private static let refusalAge: Int64 = 3_600_000
     /// Limit of refusals, since strangers cause them: the latest are kept.
-    static let refusalsMax = 100
+    package static let refusalsMax = 100
     private static let reasonSizeMax = 500
 
     private let clock: BrokerClock
@@ -83,7 +84,7 @@ public final class ClientTable: Sendable {
     }
 
     /// The server's report on its clients.
-    var report: ClientReport {
+    package var report: ClientReport {
         let (clients, refusals) = state.withLock { (Array($0.clients.values), $0.refusals) }
         let since = clock.now.advanced(by: -Self.refusalAge)
         return ClientReport(

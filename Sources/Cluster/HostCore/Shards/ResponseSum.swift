@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Faults
+
+/// Adds up the responses of several shards; the first failure wins.
+package struct ResponseSum: Sendable {
+    private var missingCount: Int
+    private var sum: Result<HostResponse, Fault> = .success(HostResponse())
+
+    package init(of count: Int) { missingCount = count }
+
+    /// Returns the sum with the last part.
+    package mutating func add(_ part: Result<HostResponse, Fault>) -> Result<HostResponse, Fault>? {
+        if case .success(var response) = sum {
+            sum = part.map { other in
+                response.add(other)
+                return response
+            }
+        }
+        missingCount -= 1
+        return missingCount == 0 ? sum : nil
+    }
+}

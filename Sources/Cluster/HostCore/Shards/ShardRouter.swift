@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Replication
+
+/// Divides a server's groups, and the commands for them, among its log shards.
+///
+/// The first shard has the metadata log. The count may change with each start.
+package struct ShardRouter: Sendable {
+    /// The numbers of shards that can be configured.
+    package static let counts = 1...8
+
+    package let count: Int
+
+    package init(count: Int) {
+        precondition(Self.counts.contains(count), "a server with \(count) log shards")
+        self.count = count
+    }
+
+    /// The shard of a group; a topic's partitions go round the shards.
+    package func shard(of group: GroupID) -> Int {
+        Int((group.low &+ UInt64(group.partition)) % UInt64(count))
+    }
+
+    /// The items of each shard that has some, in their order.
+    package func split<Item>(
+        _ items: [Item], by group: (Item) -> GroupID
+    ) -> [(shard: Int, items: [Item])] {
+        var parts = (0..<count).map { (shard: $0, items: [Item]()) }
+        for item in items { parts[shard(of: group(item))].items.append(item) }
+        return parts.filter { !$0.items.isEmpty }
+    }
+
+    package func split(_ folders: [ReplicaFolder]) -> [(shard: Int, items: [ReplicaFolder])] {
+        split(folders) { GroupID(topic: $0.topic, partition: $0.partition) }
+    }
+
+    package func split(_ command: HostCommand) -> [(shard: Int, command: HostCommand)] {
+        switch command {
+        case .setGoal(_, let group), .check(let group): [(shard(of: group), command)]
+        case .confirmGoals(let goals): split(goals, by: \.group).map { ($0, .confirmGoals($1)) }
+        case .applyRetention(let expired):
+            split(expired, by: \.group).map { ($0, .applyRetention($1)) }
+        case .stop(let groups): split(groups, by: \.self).map { ($0, .stop($1)) }
+        case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
+        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .peerClock, .setCopyRate:
+            (0..<count).map { ($0, command) }
+        }
+    }
+
+    /// At least one part, whose responses a ``ResponseSum`` adds up.
+    package func split(_ request: HostRequest) -> [(shard: Int, request: HostRequest)] {
+        switch request {
+        case .transfer(let group, _): [(shard(of: group), request)]
+        case .restore(let orders):
+            (0..<count).map { owner in
+                (owner, .restore(orders.filter { shard(of: $0.group) == owner }))
+            }
+        case .flush, .listReplicas, .listLeaderships, .handOver: (0..<count).map { ($0, request) }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Faults
+import HostCore
+import RaftCore
+import Records
+import Replication
+import Testing
+
+@Suite("The routes to log shards")
+struct ShardRouterTests {
+    private let router = ShardRouter(count: 3)
+
+    private func group(_ partition: Int) -> GroupID {
+        GroupID(topic: TopicID(high: 1, low: 1), partition: partition)
+    }
+
+    private func message(_ partitions: [Int], from node: UInt64 = 2) -> NodeMessage {
+        let id = ReplicaID(node: node, life: 1)
+        let messages = partitions.enumerated().map { place, partition in
+            PeerMessage(
+                group: group(partition),
+                message: Message(from: id, to: id, term: Term(UInt64(place)), body: .timeoutNow))
+        }
+        return NodeMessage(from: node, incarnation: 7, to: 1, cluster: 9, messages: messages)
+    }
+
+    @Test("put the metadata log into the first, and a topic's partitions into all in turn")
+    func groups() {
+        for count in ShardRouter.counts {
+            #expect(ShardRouter(count: count).shard(of: .metadata) == 0)
+        }
+        #expect((0..<4).map { router.shard(of: group($0)) } == [1, 2, 0, 1])
+    }
+
+    @Test("lead a command for groups to their shards, and one for the server to all")
+    func commands() {
+        #expect(router.split(.stop([group(0), group(3)])).map(\.shard) == [1])
+        #expect(router.split(.check(group(1))).map(\.shard) == [2])
+        #expect(router.split(.peerLost(2)).map(\.shard) == [0, 1, 2])
+    }
+
+    @Test("keep the order of each group's messages")
+    func order() {
+        var splitter = MessageSplitter(router)
+        let parts = splitter.split(message([0, 1, 0, 3]), at: 0)
+        #expect(
+            parts.map { $0.message.messages.map(\.message.term.rawValue) } == [[], [0, 2, 3], [1]])
+        #expect(parts.allSatisfy { $0.message.incarnation == 7 && $0.message.from == 2 })
+    }
+
+    @Test("give the other shards a sign of life once a tick for each sender, and every beat")
+    func signs() {
+        var splitter = MessageSplitter(router)
+        #expect(splitter.split(message([0]), at: 0).count == 3)
+        #expect(splitter.split(message([0]), at: 49).map(\.shard) == [1])
+        #expect(splitter.split(message([0], from: 3), at: 49).count == 3)
+        #expect(splitter.split(message([0]), at: 50).count == 3)
+        #expect(splitter.split(message([]), at: 51).count == 3)
+    }
+
+    @Test("answer with the last part, and with the first failure")
+    func sum() {
+        var response = HostResponse()
+        response.transfers = [group(0)]
+        var sum = ResponseSum(of: 2)
+        #expect(sum.add(.success(response)) == nil)
+        #expect((try? sum.add(.success(response))?.get())?.transfers.count == 2)
+        let fault = Fault(.overloaded, "first")
+        sum = ResponseSum(of: 2)
+        _ = sum.add(.failure(fault))
+        let total = sum.add(.success(response))
+        #expect(throws: fault) { try total?.get() }
+    }
+}
