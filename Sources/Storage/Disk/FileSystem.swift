@@ -81,7 +81,8 @@ public protocol File: AnyObject, Sendable {
 
     /// Writes whole blocks of 4 KiB at a multiple of that, bypassing the page cache where that is safe.
     ///
-    /// They still need a ``sync()``. No other call may read or write the file meanwhile.
+    /// They still need a ``sync()``. No other call may read or write through this object meanwhile; the
+    /// kernel drops the pages that other readers of the file have cached.
     func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError)
 
     /// Sets the file's length by truncating it or appending zeros.

@@ -200,7 +200,7 @@ final class GroupSteward {
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
-        var room = isLeaving ? Self.departuresMax : Self.transfersMax
+        var room = (isLeaving ? Self.departuresMax : Self.transfersMax) / node.commons.shardCount
         for replica in replicas where room > 0 && replica.isReady {
             guard let charge = charges[replica.group] else { continue }
             let departs = isLeaving || charge.isUnsound

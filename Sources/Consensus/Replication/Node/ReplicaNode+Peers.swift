@@ -75,7 +75,8 @@ extension ReplicaNode {
     }
 
     private func updateCrowd(_ number: Int) {
-        let waiting = peers[number].outboxBytes + peers[number].waitingBytes
+        // The other shards may be filling their outboxes too.
+        let waiting = peers[number].outboxBytes * commons.shardCount + peers[number].waitingBytes
         let isCrowded = waiting > settings.waitingBytesMax
         guard isCrowded != peers[number].isCrowded else { return }
         peers[number].isCrowded = isCrowded

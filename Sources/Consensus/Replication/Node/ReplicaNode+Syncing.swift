@@ -146,7 +146,10 @@ extension ReplicaNode {
     }
 
     /// Wants a sync of the journal, with the records of other shards too.
-    package func syncJournal() { scheduler.markDirty(.journal) }
+    package func syncJournal() {
+        awaitsJournal = true
+        scheduler.markDirty(.journal)
+    }
 
     /// The latest record of a group in the journal.
     package func journalRecord(of group: GroupID) -> HardStateRecord? {
@@ -183,7 +186,9 @@ extension ReplicaNode {
     }
 
     private func beginJournalSync() -> HardStateTicket? {
-        guard let ticket = commons.journal.beginSync(isAwaited: !unsaved.isEmpty) else {
+        let isAwaited = awaitsJournal || !unsaved.isEmpty
+        awaitsJournal = false
+        guard let ticket = commons.journal.beginSync(isAwaited: isAwaited) else {
             return nil
         }
         beingSaved = unsaved

@@ -23,6 +23,7 @@ extension ReplicaNode {
         if let wal, let flush = wal.log.flushTime(at: now.milliseconds, running: wal.flushCount) {
             next = min(next, flush)
         }
+        if wal?.log.awaitsUpkeep == true { next = min(next, now.milliseconds + 10) }
         // The end of a round comes as a call.
         if !scheduler.isBusy, let sync = nextTimedSync { next = min(next, sync) }
         return max(0, next - now.milliseconds)

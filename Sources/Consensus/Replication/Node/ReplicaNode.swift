@@ -148,6 +148,8 @@ public final class ReplicaNode {
     var unsaved: [(replica: Replica, version: UInt64)] = []
     /// Saves that the running sync covers.
     var beingSaved: [(replica: Replica, version: UInt64)] = []
+    /// Whether the next round has to end with a call, even if another shard has synced the journal.
+    var awaitsJournal = false
     /// Whether the disk had no space for ``asked``; the next tick retries.
     var journalIsFull = false
     /// The journal's failure, once all replicas were informed of it.
@@ -183,7 +185,9 @@ public final class ReplicaNode {
     /// With a write-ahead log, the owner calls ``takeWALWork()`` each turn.
     package init(_ settings: Settings, shard: Int, of commons: NodeCommons, now: NodeTime) {
         var settings = settings
-        settings.cacheBytesMax /= commons.shardCount
+        // One busy replica has to reach its own limit first, at which it drops only its oldest entries.
+        settings.cacheBytesMax = max(
+            settings.cacheBytesMax / commons.shardCount, min(settings.cacheBytesMax, 12 << 20))
         settings.wakesPerTick =
             (settings.wakesPerTick + commons.shardCount - 1) / commons.shardCount
         self.settings = settings
@@ -308,6 +312,9 @@ public final class ReplicaNode {
         defer { outputs = [] }
         return outputs
     }
+
+    /// Tells the other shards that no more turns follow.
+    package func endLastTurn() { commons.expectTurn(of: shard, at: .max) }
 
     /// Sends nothing while another shard is stuck.
     ///

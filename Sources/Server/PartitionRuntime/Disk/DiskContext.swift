@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CommitLog
+internal import Disk
 package import Faults
 package import HostCore
 package import Meters
@@ -30,6 +31,7 @@ package final class DiskContext: Sendable {
     private let figures = Mutex(WALFigures())
     private let hasRetired = Atomic(false)
     private let hasLostDirectory = Atomic(false)
+    private let hasLostJournal = Atomic(false)
     private let sharedState = SharedDiskState()
     /// Locked during I/O, so only by threads that may block.
     private let guardian: Mutex<DiskGuardian>
@@ -69,6 +71,11 @@ package final class DiskContext: Sendable {
     package internal(set) var walFigures: WALFigures {
         get { figures.withLock { $0 } }
         set { figures.withLock { $0 = newValue } }
+    }
+
+    /// Reports the failure of the journal once, although each shard meets it.
+    func noteJournalFailure(_ error: FileError) {
+        if !hasLostJournal.exchange(true, ordering: .relaxed) { observe(.journalFailed(error)) }
     }
 
     // MARK: Free space

@@ -57,7 +57,7 @@ extension LogThread {
         case .event(let replica, let event):
             if let log = replica.partitionReplica { note(event, of: log) }
         case .journalFailed(let error):
-            if node.shard == 0 { disk.observe(.journalFailed(error)) }
+            disk.noteJournalFailure(error)
             for log in logs { log.failJournal(error) }
         }
     }

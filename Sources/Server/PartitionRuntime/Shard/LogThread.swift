@@ -128,6 +128,7 @@ struct LogThread {
             checkDisk()
             performRepairs()
         }
+        node.endLastTurn()
         wal.close()
         let handovers = logs.map(Handover.init)
         for handover in handovers { host.remove(handover.log.partition.group) }

@@ -50,6 +50,8 @@ package final class WriteAheadLog {
     private var queue: [Log] = []
     private var flight: Flight?
     private var isKeeping = false
+    /// Whether a step for this shard's logs waits for the upkeep of another shard, which wakes nobody.
+    package private(set) var awaitsUpkeep = false
     /// The writer's state at the last call of ``beginBatch(at:)``.
     private var (batchBytes, needsRelease): (UInt64, Bool) = (0, false)
     private var recordedBytes: UInt64 = 0
@@ -234,6 +236,7 @@ package final class WriteAheadLog {
                 pins.nextStep(at: now, manifest, end: end)
             }
         }
+        awaitsUpkeep = step == nil && !isKeeping && pins.hasStep(at: now)
         guard let step else { return nil }
         isKeeping = true
         return WALUpkeep(step: step, folder: writer.folder)
@@ -250,7 +253,7 @@ package final class WriteAheadLog {
     // MARK: State
 
     /// Whether no batch or upkeep is in flight or waiting.
-    package var isIdle: Bool { flight == nil && queue.isEmpty && !isKeeping }
+    package var isIdle: Bool { flight == nil && queue.isEmpty && !isKeeping && !awaitsUpkeep }
 
     /// Whether records of this shard are neither flushed nor parked.
     package var hasRecords: Bool { share.pinCount > 0 }

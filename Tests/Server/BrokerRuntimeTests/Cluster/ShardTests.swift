@@ -73,6 +73,22 @@ struct ShardTests {
         await reopened.close()
     }
 
+    @Test("remove the write-ahead log when they stop right after a deletion")
+    func cleanStop() async throws {
+        let disk = SimulatedFileSystem()
+        let broker = try BrokerFixture.open(disk) { ($0.shardCount, $0.walBytes) = (5, 4 << 20) }
+        _ = try await broker.createTopic("logs", partitionCount: 40, settings: [:])
+        try await eventually("the write-ahead log is in use") {
+            for number in 0..<40 {
+                _ = try await broker.partition("logs", number).append(BrokerFixture.batch(0..<1))
+            }
+            return broker.replicas.disk.walFigures.usedBytes > 0
+        }
+        try await broker.deleteTopic("logs")
+        await broker.close()
+        #expect(try disk.status(of: "/data/wal") == nil)
+    }
+
     @Test("keep all records while they crash and change their counts, and delete a topic")
     func crashes() async throws {
         try await withCluster(3, changing: Counts().change) { cluster in

@@ -92,6 +92,10 @@ struct WALPins {
         departed.contains { $0.folder == folder } || failed.contains { $0.folder == folder }
     }
 
+    func hasStep(at now: Int64) -> Bool {
+        !departed.isEmpty || !failed.isEmpty && now >= nextParking
+    }
+
     /// The next step for such logs, if one is due.
     ///
     /// - Parameter end: The sequence number after the last durable batch.
