@@ -200,8 +200,7 @@ def start_on_small_disk(site, make_volume):
 
 @pytest.mark.parametrize("free, remedy", [
     (124, "Make room, or shorten the retention of topics."),
-    pytest.param(60, "The server then continues by itself.", marks=pytest.mark.xfail(
-        reason="a server with a full disk refuses the change of retention with CW-2001")),
+    (60, "lower disk.critical and shorten the retention of topics"),
 ], ids=["low", "full"])
 def test_a_shorter_retention_makes_room(site, make_volume, free, remedy):
     server = start_on_small_disk(site, make_volume)
@@ -209,6 +208,10 @@ def test_a_shorter_retention_makes_room(site, make_volume, free, remedy):
     produce(server, log, 150)
     leave_free(server.directory, free * MIB)
     site.expect(remedy)
+    if "disk.critical" in remedy:
+        assert server.stop(SECONDS) == 0
+        server.settings["disk.critical"] = "8MiB"
+        server.start(SECONDS)
     changed = site.run("topic", "config", log.topic, "--set", "retention.bytes=1MiB")
     assert changed.returncode == 0, changed.stderr
     site.wait_until_healthy(without=[remedy])

@@ -85,9 +85,7 @@ def test_a_server_is_drained_and_removed(site, is_lost):
     site.wait_until_solved(servers=3)
 
 
-@pytest.mark.parametrize("has_latest", [True, pytest.param(False, marks=pytest.mark.xfail(
-    reason="the error stays for 10 minutes after the empty server has joined"))],
-    ids=["latest", "empty"])
+@pytest.mark.parametrize("has_latest", [True, False], ids=["latest", "empty"])
 def test_an_old_copy_is_replaced(site, has_latest):
     *_, third = site.start(3)
     old, latest = third.directory / "old", third.directory / "latest"

@@ -88,7 +88,9 @@ extension ClusterSurvey {
 
     private func down(_ server: UInt32, isNeeded: Bool) -> ClusterProblem {
         let known = cluster.server(server)
-        if answers.values.contains(where: { $0.report.oldCopies.contains(server) }) {
+        if heir(of: server) == nil,
+            answers.values.contains(where: { $0.report.oldCopies.contains(server) })
+        {
             return ClusterProblem(
                 .oldCopy,
                 "\(name(server)) was started with an old copy of its data directory, and refused",
@@ -152,8 +154,8 @@ extension ClusterSurvey {
                 ClusterProblem(
                     .diskFull,
                     "the disk of \(name(server)) is full and takes no records: \(free)",
-                    remedy: "Make room, or shorten the retention of topics. The server then "
-                        + "continues by itself.",
+                    remedy: "Make room, or lower disk.critical and shorten the retention of topics. "
+                        + "The server then continues by itself.",
                     servers: [server]))
         }
         if !report.failures.isEmpty {
@@ -189,11 +191,12 @@ extension ClusterSurvey {
         case .optional:
             fault = "takes clients without TLS, since its tls.mode is optional"
             remedy =
-                "When cordwood clients --plaintext lists none, restart the server with tls.mode "
-                + "required."
+                "When cordwood clients --plaintext lists none but itself, restart the server with "
+                + "tls.mode required."
         case .open:
             fault = "takes clients from other machines without TLS"
-            remedy = "Set tls.cert and tls.key: docs/guides/security.md says how to change to TLS."
+            remedy =
+                "Set tls.cert, tls.key and tls.ca: docs/guides/security.md says how to change to TLS."
         }
         health.problems.append(
             ClusterProblem(

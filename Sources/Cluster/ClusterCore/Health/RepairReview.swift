@@ -16,7 +16,7 @@ struct RepairReview {
         let remedy =
             if kept != nil {
                 "Stop the server, move the replica's folder out of the data directory, and start it: the "
-                    + "replica is then rebuilt. `cordwood debug dump` shows the records in the folder."
+                    + "replica is then rebuilt. `cordwood debug dump-segment` lists the batches in its files."
             } else if lasting != nil {
                 "Replace the disk, and start the server with an empty data directory."
             } else if single != nil {
