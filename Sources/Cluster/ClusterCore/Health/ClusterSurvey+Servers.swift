@@ -154,8 +154,8 @@ extension ClusterSurvey {
                 ClusterProblem(
                     .diskFull,
                     "the disk of \(name(server)) is full and takes no records: \(free)",
-                    remedy: "Make room, or lower disk.critical and shorten the retention of topics. "
-                        + "The server then continues by itself.",
+                    remedy: "Make room, or lower disk.critical and shorten the retention of "
+                        + "topics. The server then continues by itself.",
                     servers: [server]))
         }
         if !report.failures.isEmpty {
