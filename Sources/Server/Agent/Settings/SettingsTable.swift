@@ -195,12 +195,6 @@ enum SettingsTable {
                 """,
             render: SettingText.text(bytes:),
             parse: { SettingText.bytes($0).flatMap { BrokerSettings.isWALSize($0) ? $0 : nil } }),
-        .threads(
-            "log.shards", \.disk.shardCount, atMost: 8,
-            about: """
-                Threads that append to and replicate partitions; auto is half the cores, from 1 to 8. \
-                It may differ between servers and between starts.
-                """),
     ]
 
     private static let logs: [SettingDefinition] = [
@@ -220,6 +214,12 @@ enum SettingsTable {
                 its error.
                 """
         ).reloaded,
+        .threads(
+            "log.shards", \.disk.shardCount, atMost: 8,
+            about: """
+                Threads that append to and replicate partitions; auto is half the cores, from 1 to 8. \
+                It may differ between servers and between starts.
+                """),
     ]
 
     private static let metrics: [SettingDefinition] = [
