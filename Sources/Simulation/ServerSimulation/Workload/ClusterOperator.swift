@@ -206,7 +206,8 @@ final class ClusterOperator {
         // A damaged store comes back as its successor, without an operator.
         let dead = world.deadServers.filter { number in
             !world.plan.repairs.damagesFiles
-                || state.server(number).map { abandoned.contains($0.store) } == true
+                || state.server(number).map { (abandoned + world.removedStores).contains($0.store) }
+                    == true
         }
         if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {
             return recover(without: lost.union(dead))
@@ -225,6 +226,7 @@ final class ClusterOperator {
                 // As the guide says: if the name cannot be taken over, a server with another one joins.
                 let isReplaceable =
                     (try? state.checkReplaceable(server.number, without: dead)) != nil
+                    && !world.removedStores.contains(server.store)
                 if world.isCalm, !isReplaceable, isDue("join", every: 60_000) { join(&random) }
                 if isDue("drain", every: 1000) { setMode(.draining, of: server.number, &random) }
             } else if server.mode != .open, world.isCalm {

@@ -21,6 +21,8 @@ final class World {
     var random: SplitMix64
     /// Whether the faults have ended.
     var isCalm = false
+    /// The stores of removed servers; a late request for admission can make one a member that never runs.
+    private(set) var removedStores: [StoreID] = []
 
     /// Every process of the run: callbacks may outlive one.
     private var processes: [ServerProcess] = []
@@ -71,7 +73,8 @@ final class World {
 
     /// The machine with the store of a member; `nil` if its disk is lost.
     func machine(of server: ClusterState.Server) -> Machine? {
-        machines.first { $0.store == server.store && !$0.isLost }
+        removedStores.contains(server.store)
+            ? nil : machines.first { $0.store == server.store && !$0.isLost }
     }
 
     /// The members whose disks are lost.
@@ -237,6 +240,7 @@ final class World {
             timeline.mark(.strangerDismissed)
         } else if history.state.server(process.number) == nil {
             timeline.mark(.removalTold)
+            removedStores.append(process.identity.store)
         } else {
             timeline.fail("the member \(process.number) is told to stop: \(reason)")
         }
