@@ -256,7 +256,10 @@ final class ClusterOperator {
         world.request("recover without \(servers.sorted())", &random) { node, done throws(Fault) in
             try node.recovery.recover(without: servers, then: done)
         } reply: { [self] (result: Result<ClusterLosses, Fault>) in
-            guard case .success = result, lost == servers else { return }
+            // The result names partitions whose last copy has failed; they need another run.
+            guard case .success(let losses) = result, lost == servers,
+                !losses.partitions.contains(where: \.isDamaged)
+            else { return }
             timeline.mark(.recovered)
             lost = []
             timeline.after(0) { [self] in bringBackLostMachines() }
