@@ -393,8 +393,8 @@ let package = Package(
         tests(
             "Storage/CommitLogTests",
             [
-                "TestSupport", "CommitLog", "SimulatedDisk", "Disk", "Compression", "Records",
-                "Bytes",
+                "TestSupport", "CommitLog", "SimulatedDisk", "PosixDisk", "Disk", "Compression",
+                "Records", "Bytes",
             ],
             exclude: ["Golden/Files"]),
         tests("Consensus/RaftCoreTests", ["RaftCore", "Positions", "Bytes"]),
