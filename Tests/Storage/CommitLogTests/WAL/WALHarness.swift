@@ -50,8 +50,10 @@ final class WALHarness {
     }
 
     /// Three logs that are acknowledged by records from now on, with two entries each.
-    static func busy(_ change: (inout WALSettings) -> Void = { _ in }) throws -> WALHarness {
-        let harness = try WALHarness(seed: 1, change)
+    static func busy(
+        seed: UInt64 = 1, _ change: (inout WALSettings) -> Void = { _ in }
+    ) throws -> WALHarness {
+        let harness = try WALHarness(seed: seed, change)
         for name in names { try harness.open(name) }
         for name in names { try harness.append(0, to: name) }
         try harness.appendToAll(1)
@@ -68,14 +70,14 @@ final class WALHarness {
     func log(_ name: String) throws -> Log { try #require(logs[name]) }
 
     @discardableResult
-    func open(_ name: String, vouched: DurableExtent = .none) throws -> Log {
+    func open(_ name: String, vouched: DurableExtent = .none, term: Term? = nil) throws -> Log {
         try disk.createDirectory(directory(name))
         try disk.syncDirectory(folder.logsPath)
         try LogReplay.replayParked(name, in: folder)
         let log = try Log(
             directory: directory(name), group: LogHarness.group, on: disk, settings: logSettings,
             now: ReplicaHarness.now, seed: random.next(), vouched: vouched)
-        log.beginTerm(Term(log.lastTerm.rawValue + 1))
+        log.beginTerm(term ?? Term(log.lastTerm.rawValue + 1))
         wal.attach(log)
         log.usesRecords = true
         logs[name] = log
@@ -225,5 +227,16 @@ final class WALHarness {
         }
         crash(losingCache: true)
         for (path, bytes) in stores { disk.mutate(path) { $0 = bytes } }
+    }
+
+    /// Checks that all entries outlast the loss of everything that is not flushed.
+    func expectKept(sourceLocation: SourceLocation = #_sourceLocation) throws {
+        let before = try entries()
+        try loseUnflushed()
+        try recover()
+        for name in before.keys.sorted() {
+            #expect(try open(name).recovery.damages.isEmpty, sourceLocation: sourceLocation)
+        }
+        #expect(try entries() == before, sourceLocation: sourceLocation)
     }
 }

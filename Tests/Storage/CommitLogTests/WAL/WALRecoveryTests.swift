@@ -59,6 +59,22 @@ struct WALRecoveryTests {
         #expect(try !crashed.harness.folder.exists)
     }
 
+    @Test("restores 1,000 stores without copying one")
+    func manyLogs() throws {
+        let harness = try WALHarness { $0.fileSize = 1 << 20 }
+        for number in 0..<1000 { try harness.open("log\(number)") }
+        for number in 0..<2 { try harness.appendToAll(number) }
+        for name in harness.logs.keys.sorted() { try harness.append(2, to: name) }
+        harness.turn()
+        // Only the batch runs, and no flush.
+        harness.run()
+        harness.end()
+        try #require(harness.logs.values.allSatisfy { $0.needsFlush && !$0.needsSync })
+        harness.disk.traceLast(100_000)
+        try harness.expectKept()
+        #expect(!harness.disk.trace.contains { $0.contains(SegmentName.rewritten) })
+    }
+
     @Test("takes a flawed last batch for a torn one, and its sound records")
     func tornEnd() throws {
         let (record, header) = (try Crashed(), try Crashed())
@@ -93,6 +109,17 @@ struct WALRecoveryTests {
         crashed.damageHeader(ofBatch: 2)
         try crashed.harness.recover()
         #expect(try crashed.missingCounts() == (losesStores ? [nil, nil, nil] : [0, 0, 0]))
+    }
+
+    @Test("loses no batch but the last one unnoticed, whichever block is lost", arguments: 0..<8)
+    func lostBlock(number: Int) throws {
+        let crashed = try Crashed()
+        crashed.harness.disk.mutate(crashed.path) { bytes in
+            for position in (number * 4096)..<((number + 1) * 4096) { bytes[position] = 0xa5 }
+        }
+        try crashed.harness.recover()
+        let missing: Int? = number < 4 ? nil : number == 4 ? 1 : 0
+        #expect(try crashed.missingCounts() == [missing, missing, missing])
     }
 
     @Test(

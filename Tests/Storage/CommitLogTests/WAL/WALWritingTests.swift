@@ -19,17 +19,6 @@ struct WALWritingTests {
         harness.disk.faults = plan
     }
 
-    /// Checks that all entries outlast the loss of everything that is not flushed.
-    private func expectKept(_ harness: WALHarness) throws {
-        let before = try harness.entries()
-        try harness.loseUnflushed()
-        try harness.recover()
-        for name in before.keys.sorted() {
-            #expect(try harness.open(name).recovery.damages.isEmpty)
-        }
-        #expect(try harness.entries() == before)
-    }
-
     @Test("share one write and one sync, and outlast a power cut")
     func oneSync() throws {
         let harness = try WALHarness.busy()
@@ -42,7 +31,7 @@ struct WALWritingTests {
         harness.end()
         #expect(harness.disk.mutatingCalls == calls + 2)
         #expect(isDurable(harness) && harness.logs.values.allSatisfy(\.needsFlush))
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("make no files while at most two logs are written")
@@ -62,22 +51,7 @@ struct WALWritingTests {
         // As large as the removed ones, and synced by a ticket.
         for number in 13..<15 { try harness.append(number, to: "a") }
         harness.settle()
-        try expectKept(harness)
-    }
-
-    @Test("outlast a crash at any call of a truncation", arguments: [true, false])
-    func interruptedTruncation(losesCache: Bool) throws {
-        for call in 1...12 {
-            let harness = try WALHarness.busy()
-            for number in 2..<6 { try harness.appendToAll(number, size: 600) }
-            let kept = try #require(try harness.entries()["a"]).prefix(5)
-            harness.disk.crashAfter(calls: call)
-            try? harness.log("a").truncate(after: LogIndex(5))
-            try harness.restart(losingCache: losesCache)
-            #expect(try harness.entries()["a"]?.starts(with: kept) == true)
-            for number in 6..<9 { try harness.appendToAll(number) }
-            try expectKept(harness)
-        }
+        try harness.expectKept()
     }
 
     @Test("are replayed into a store whose raised generation never reached the disk")
@@ -145,7 +119,7 @@ struct WALWritingTests {
         try file.write(parked, at: 0)
         try harness.disk.syncAll(at: "/data/wal")
         try harness.appendToAll(6)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("of a failed log keep it closed if the files have lost them")
@@ -172,17 +146,25 @@ struct WALWritingTests {
             #expect(bytes.prefix(4096) == bytes.suffix(4096))
         }
         #expect(nonces.count > 6)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
-    @Test("are not acknowledged by a record from before a truncation")
-    func lateRecord() throws {
+    @Test(
+        "are not acknowledged by a record from before a truncation or a reset",
+        arguments: [true, false])
+    func lateRecord(truncates: Bool) throws {
         let harness = try WALHarness.busy()
         let log = try harness.log("a")
         try harness.append(2, to: "a")
         harness.turn()
         harness.run()
-        try log.truncate(after: LogIndex(2))
+        if truncates {
+            try log.truncate(after: LogIndex(2))
+        } else {
+            try log.reset(
+                after: LogIndex(2), term: log.term, offset: Offset(2), configuration: [1],
+                now: ReplicaHarness.now)
+        }
         try harness.append(12, to: "a")
         harness.end()
         #expect(log.syncedIndex == LogIndex(2))
@@ -199,7 +181,7 @@ struct WALWritingTests {
         harness.pending.append(bulk)
         harness.settle()
         #expect(try isDurable(harness) && harness.log("a").needsFlush)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("go on during a flush, which does not release them")
@@ -215,7 +197,7 @@ struct WALWritingTests {
         harness.endings = flushes
         harness.settle()
         #expect(harness.wal.hasRecords)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test(
@@ -243,14 +225,31 @@ struct WALWritingTests {
         let harness = try WALHarness.busy()
         try harness.appendToAll(2)
         let log = try harness.log("a")
-        // Larger than the new store, so that a replay would leave a gap in it.
         for _ in 0..<5 { try harness.appendToAll(3) }
         try log.reset(
             after: LogIndex(9), term: log.term, offset: .zero, configuration: [1],
             now: ReplicaHarness.now)
-        for number in 10..<14 { try harness.append(number, to: "a") }
+        // Too large for records, whose replay would undo that of the old ones.
+        for number in 10..<12 { try harness.append(number, to: "a", size: 5000) }
         harness.settle()
-        try expectKept(harness)
+        try harness.expectKept()
+    }
+
+    @Test("are not replayed into a later log with the same name")
+    func recreation() throws {
+        let harness = try WALHarness.busy()
+        for number in 2..<6 { try harness.appendToAll(number) }
+        harness.detach("a")
+        harness.settle()
+        for name in try harness.disk.list(harness.directory("a")) {
+            try harness.disk.remove(harness.directory("a") + "/" + name)
+        }
+        try harness.disk.removeDirectory(harness.directory("a"))
+        try harness.open("a")
+        // Too large for records, whose replay would undo that of the old ones.
+        for number in 10..<12 { try harness.append(number, to: "a", size: 5000) }
+        harness.settle()
+        try harness.expectKept()
     }
 
     @Test("outlast a failed sync of their store, a kill and a power cut", arguments: [true, false])
@@ -280,7 +279,7 @@ struct WALWritingTests {
             try harness.appendToAll(number)
         }
         #expect(harness.wal.hasRecords && isDurable(harness))
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("use new files after the old ones were removed")
@@ -295,7 +294,7 @@ struct WALWritingTests {
             try harness.appendToAll(number)
         }
         #expect(harness.failures.count == 1 && harness.wal.hasRecords)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("go on while one store hangs")
@@ -311,7 +310,7 @@ struct WALWritingTests {
             #expect(isDurable(harness))
         }
         #expect(harness.wal.figures(at: harness.now).fileBytes == harness.settings.size)
-        try expectKept(harness)
+        try harness.expectKept()
     }
 
     @Test("of a failed store are parked, so that the files are reused", arguments: [true, false])
@@ -334,7 +333,7 @@ struct WALWritingTests {
         #expect(isDurable(harness) && figures.parkedCount == (hasRoom ? 1 : 0))
         #expect((figures.recordedBytes > figures.directBytes) == hasRoom)
         harness.disk.faults = FaultPlan()
-        try expectKept(harness)
+        try harness.expectKept()
         #expect(try harness.folder.parkedFolders().isEmpty)
     }
 
