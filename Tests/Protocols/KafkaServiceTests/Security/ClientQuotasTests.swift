@@ -144,7 +144,7 @@ struct ClientQuotasTests {
                 [.producedBytes, .consumedBytes].map { ClientQuota(subject, $0, limit: 1000) })
             try await KafkaTestClient.connect(to: listener) { session in
                 let clock = ContinuousClock()
-                var begin = clock.now
+                let begin = clock.now
                 let produced: ProduceResponse = try await session.ask(
                     .produce, 9, ProduceFetchTests.produce("t", sent))
                 #expect(try ProduceFetchTests.row(produced).errorCode == .none)
@@ -156,10 +156,10 @@ struct ClientQuotasTests {
                 let records = try ProduceFetchTests.row(fetched).records
                 #expect(ProduceFetchTests.byteCount(records) == sent.count)
                 #expect((900...2100).contains(fetched.throttleTimeMs))
-                begin = clock.now
                 let _: ApiVersionsResponse = try await session.ask(
                     .apiVersions, 0, ApiVersionsRequest())
-                #expect(clock.now - begin >= .milliseconds(fetched.throttleTimeMs - 100))
+                let pauses = produced.throttleTimeMs + fetched.throttleTimeMs
+                #expect(clock.now - begin >= .milliseconds(pauses))
             }
         }
     }

@@ -62,9 +62,10 @@ struct StorageTroubleTests {
     func full() async throws {
         try await BrokerFixture.run { fixture in
             try await fixture.append(["before"])
-            let space = try fixture.disk.space(at: "/data")
-            fixture.disk.faults.capacity = space.total - space.free
-            let refusal = await failure { try await fixture.append(["refused"]) }
+            fixture.disk.faults.capacity = 0
+            // A small record may fit into the spare room that the store has already.
+            let large = String(repeating: "r", count: 10_000)
+            let refusal = await failure { try await fixture.append([large]) }
             #expect(refusal?.status == .resourceExhausted)
             #expect(refusal?.code == "CW-2001")
             let stream = await failure {
