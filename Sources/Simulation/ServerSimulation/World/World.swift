@@ -45,7 +45,9 @@ final class World {
         self.random = random
         history.observer = { [settings, records, replicas, machines] event, before, after in
             if event != nil { settings.check(from: before, to: after) }
-            records.noteSettings(of: after, configured: machines[0].topicDefaults)
+            // Defaults that are not recorded act only on a server that is the only one.
+            let only = machines.first { $0.name == after.servers.first?.name } ?? machines[0]
+            records.noteSettings(of: after, configured: only.topicDefaults)
             replicas.note(event, from: before, to: after)
         }
     }
