@@ -6,7 +6,7 @@ internal import Faults
 // Decisions on changes of topics. Each change is complete, or throws and leaves the state as it was.
 extension ClusterState {
     /// The highest term floor: Kafka's leader epochs are i32, and a topic needs room for elections.
-    static let termFloorMax: UInt64 = 1 << 30
+    package static let termFloorMax: UInt64 = 1 << 30
     /// The allowance for elections that the asker of a deletion had not heard of.
     private static let termMargin: UInt64 = 16
 

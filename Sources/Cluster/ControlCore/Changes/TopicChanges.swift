@@ -175,6 +175,7 @@ package final class TopicChanges {
                 throw Fault(.topicNotFound, "there is no topic \(name) with the id \(id.text)")
             }
             guard state.featureLevel >= ClusterState.epochLevel else {
+                if !context.settings.layout.hasPeers { countDeletion() }
                 return [.topicDeleted(id: topic.id)]
             }
             try gate.mark(ClusterState.epochLevel)
@@ -182,9 +183,32 @@ package final class TopicChanges {
                 context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
             }
             let lastTerm = max(topic.initialTerm, terms.reduce(storedTerm, max).rawValue)
-            return [.topic(.delete(id: topic.id, lastTerm: lastTerm))]
+            let gap = mayBeRestored(topic) ? Survivors.termGap : 0
+            return [.topic(.delete(id: topic.id, lastTerm: lastTerm + gap))]
         }
         proposals.submit(decide, then: finishing(completion))
+    }
+
+    /// A failure does not stop the deletion, which may be the way to get room on the disk.
+    private func countDeletion() {
+        do throws(Fault) {
+            try context.deletedTerms.countDeletion()
+        } catch {
+            context.log(
+                .warning,
+                "cannot count a topic's deletion; restart its Kafka clients if it is created again",
+                ["error": "\(error)"])
+        }
+    }
+
+    /// Whether `cluster recover` may raise the term of a partition before a deletion is committed.
+    private func mayBeRestored(_ topic: ClusterState.Topic) -> Bool {
+        let view = context.view
+        return topic.placements.enumerated().contains { number, placement in
+            let leader = view.leader(of: GroupID(topic: topic.id, partition: number))
+            return leader?.server == nil
+                || !placement.replicas.allSatisfy { view.isConnected($0.server) }
+        }
     }
 
     /// Proposes the change of a topic, and continues with the topic as it is afterwards, or would be.

@@ -28,8 +28,7 @@ final class ControlContext {
     var failure: Fault?
     /// The term of the last event at the start; the view knows no term before the first election.
     var termAtStart = Term.zero
-    /// The highest term of the topics that were deleted since the start.
-    var deletedTerm = Term.zero
+    lazy var deletedTerms = DeletedTerms(in: directory)
 
     private var waits: [Wait] = []
     private var ticketCount: UInt64 = 0

@@ -12,15 +12,14 @@ struct ReplicaAssignment {
     private let identity: NodeIdentity
     private let hasPeers: Bool
     /// The term of the metadata log.
-    private let metadataTerm: UInt64
+    private let firstTerm: UInt64
 
     init(_ context: ControlContext) {
         state = context.state
         identity = context.settings.identity
         hasPeers = context.settings.layout.hasPeers
         let term = context.view.leader(of: .metadata)?.term ?? context.termAtStart
-        // A log that was reopened after a shortage has had more elections than there were starts.
-        metadataTerm = max(term, context.deletedTerm).rawValue
+        firstTerm = context.deletedTerms.firstTerm(metadataTerm: term)
     }
 
     /// The replica that belongs on this server, or is still needed here.
@@ -49,14 +48,13 @@ struct ReplicaAssignment {
         return spec
     }
 
-    /// Clients ignore a leader epoch below the last one of a deleted topic with the same name.
+    /// The term before a partition's first election, which leads above the terms of deleted topics.
     ///
-    /// A standalone server records no such epoch. But each of its starts raises all terms by one, so the
-    /// metadata log has the highest; this also covers the partitions that its topics get in a cluster.
+    /// ``DeletedTerms`` also covers the partitions that the topics of a standalone server get in a cluster.
     private func initialTerm(of folder: ReplicaFolder, _ topic: ClusterState.Topic) -> UInt64 {
         let mayPredateCluster =
             folder.assignment == 1 && topic.placements[0].first.servers == [ClusterState.founder]
-        return max(topic.initialTerm, !hasPeers || mayPredateCluster ? max(1, metadataTerm) - 1 : 0)
+        return max(topic.initialTerm, !hasPeers || mayPredateCluster ? firstTerm - 1 : 0)
     }
 
     private func place(of folder: ReplicaFolder, _ placement: Placement) -> ReplicaPlace {

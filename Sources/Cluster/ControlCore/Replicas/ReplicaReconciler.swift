@@ -112,7 +112,7 @@ final class ReplicaReconciler {
                 entry.folders.compactMap(\.self),
                 because: Fault(.topicNotFound, "the topic \(topic.name) was deleted"))
             let terms = groups.compactMap { context.view.leader(of: $0)?.term }
-            context.deletedTerm = terms.reduce(context.deletedTerm, max)
+            if let term = terms.max() { context.deletedTerms.noteDeletion(inTerm: term) }
             context.publish(.forget(groups))
         }
     }

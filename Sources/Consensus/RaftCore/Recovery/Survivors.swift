@@ -59,7 +59,7 @@ public enum Survivors {
     ///
     /// Lost replicas may have led terms that no survivor knows, and clients ignore leaders of lower
     /// terms than they have seen.
-    private static let termGap: UInt64 = 1000
+    package static let termGap: UInt64 = 1000
 
     /// Decides how a group goes on.
     public static func outlook(of survivors: [Survivor]) -> Outlook {

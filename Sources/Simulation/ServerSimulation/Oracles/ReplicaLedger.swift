@@ -21,7 +21,7 @@ final class ReplicaLedger {
     private var terms: [TopicID: Term] = [:]
     /// The highest term of the deleted topics with each name.
     private var floors: [String: Term] = [:]
-    /// The least term of each topic's leaders.
+    /// The term above which each topic's leaders have to be.
     private var promised: [TopicID: Term] = [:]
 
     init(_ timeline: Timeline) { self.timeline = timeline }
@@ -61,7 +61,7 @@ final class ReplicaLedger {
         terms[topic] = max(term, terms[topic] ?? .zero)
         guard let floor = promised[topic] else { return }
         timeline.mark(.topicRecreated)
-        guard term < floor else { return }
+        guard term <= floor else { return }
         timeline.fail("\(leader.name) leads in term \(term), and a deleted topic had \(floor)")
     }
 
