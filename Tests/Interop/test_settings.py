@@ -60,7 +60,21 @@ def keyring_nowhere(folder):
     return {"gossip.keys.file": folder / "key", "gossip.keyring": folder / "missing" / "ring"}
 
 
+def data_with(folder, files):
+    (folder / "data").mkdir()
+    for name, text in files.items():
+        write(folder / "data" / name, text)
+    return {"data_dir": folder / "data"}
+
+
 FAULTS = {
+    "a store of a later release": lambda folder: data_with(
+        folder, {"store.id": f"cordwood-store-2\n{'1' * 32}\n999\n"}
+    ),
+    "a damaged store.id": lambda folder: data_with(folder, {"store.id": "junk"}),
+    "a damaged cluster.id": lambda folder: data_with(
+        folder, {"store.id": f"cordwood-store-1\n{'1' * 32}\n", "cluster.id": "junk"}
+    ),
     "an advertised 0.0.0.0": lambda _: {"listen.kafka.advertise": "0.0.0.0:9092"},
     "a variable in an address": lambda _: {"listen.grpc.advertise": "${HOST}:8400"},
     "missing gossip keys": lambda folder: {"gossip.keys.file": folder / "missing"},

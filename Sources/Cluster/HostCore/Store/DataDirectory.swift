@@ -10,6 +10,7 @@ package import Faults
 /// lock                       held by the server that uses the folder
 /// store.id                   the folder's identity, generated once, and its feature level
 /// cluster.*                  the server's place in its cluster
+/// deletions                  the number of topics that a standalone server has deleted
 /// reserve                    space that is freed when the disk is full
 /// meta/                      the metadata log, with all changes of topics
 /// hardstate                  the terms and votes of all partitions
@@ -72,14 +73,7 @@ package struct DataDirectory: Sendable {
         self.path = path
         self.fileSystem = fileSystem
         let file = LineFile(StoreMark.fileName, in: path, on: fileSystem)
-        let found = try file.read(as: StoreMark.init)
-        if let found, found.featureLevel > ClusterState.knownLevel {
-            throw Fault(
-                .unsupportedFormat,
-                "\(path) is at feature level \(found.featureLevel), and this release knows "
-                    + "\(ClusterState.knownLevel)",
-                hint: "Start the newer release. A feature level cannot be lowered.")
-        }
+        let found = try Self.readMark(in: path, on: fileSystem)
         storeID = found?.id ?? newID
         do throws(FileError) {
             try fileSystem.createDirectory(path + "/meta")
@@ -91,6 +85,27 @@ package struct DataDirectory: Sendable {
         } catch {
             throw Self.unusable(error)
         }
+    }
+
+    /// Throws if a start would refuse a directory's `store.id` or `cluster.id`; changes nothing.
+    package static func checkIdentity(in path: String, on fileSystem: any FileSystem) throws(Fault)
+    {
+        _ = try readMark(in: path, on: fileSystem)
+        _ = try LineFile(membershipName, in: path, on: fileSystem).read { lines in
+            lines == [UnusedStore.marker[...]] || StoreMembership(lines) != nil ? () : nil
+        }
+    }
+
+    private static func readMark(
+        in path: String, on fileSystem: any FileSystem
+    ) throws(Fault) -> StoreMark? {
+        let mark = try LineFile(StoreMark.fileName, in: path, on: fileSystem).read(
+            as: StoreMark.init)
+        guard let level = mark?.featureLevel, level > ClusterState.knownLevel else { return mark }
+        throw Fault(
+            .unsupportedFormat,
+            "\(path) is at feature level \(level), and this release knows \(ClusterState.knownLevel)",
+            hint: "Start the newer release. A feature level cannot be lowered.")
     }
 
     /// Reads the id of the store in a directory; `nil` if it has none that can be read.

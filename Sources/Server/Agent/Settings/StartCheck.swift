@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 public import Faults
 internal import Glibc
 internal import Logging
 internal import Membership
 internal import NIOCore
+internal import PosixDisk
 internal import Synchronization
 
 /// Finds the faults that a start with valid settings would, without changing anything.
@@ -67,9 +69,12 @@ public struct StartCheck: Sendable {
             }
             warnings.append("\(message); the server must run as another user")
         }
-        guard access(path + "/cluster.id", F_OK) == 0 else { return }
         do throws(Fault) {
-            try NodeInputs.checkMember(settings)
+            // The server may run as another user, who can read the files.
+            if access(path + "/store.id", R_OK) == 0 {
+                try DataDirectory.checkIdentity(in: path, on: PosixFileSystem())
+            }
+            if access(path + "/cluster.id", F_OK) == 0 { try NodeInputs.checkMember(settings) }
         } catch {
             faults.append(error)
         }
