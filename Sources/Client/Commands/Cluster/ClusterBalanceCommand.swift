@@ -14,7 +14,8 @@ struct ClusterBalanceCommand: Verb {
             """
             Replicas move until the servers have even numbers of replicas, and then of bytes, as far as \
             racks and disks allow. Nothing moves if nothing would improve. At most 50 partitions move at a \
-            time; --wait begins the next moves when these are finished.
+            time; --wait begins the next moves when these are finished, and first waits for moves that are \
+            under way.
             """))
 
     @Flag(help: "Print the moves and make none.")
@@ -35,15 +36,34 @@ struct ClusterBalanceCommand: Verb {
 
     func perform(in session: Session) async throws {
         guard !wait else { return try await balanceAll(in: session) }
-        let (moves, begunCount) = try await connection.withClient(in: session) { client in
-            try await client.balanceReplicas(dryRun: dryRun)
+        let (moves, begunCount, runningCount) = try await connection.withClient(in: session) {
+            client in
+            let runningCount = try await Self.runningMoves(client).count
+            let (moves, begunCount) = try await client.balanceReplicas(dryRun: dryRun)
+            return (moves, begunCount, runningCount)
         }
         let shown = dryRun ? moves : Array(moves.prefix(begunCount))
         if !moves.isEmpty || output.format != .table {
             try await session.output.write(
                 Listing(shown.map(Self.fields)).text(as: output.format))
         }
-        session.console.say(Self.summary(of: moves, begunCount: dryRun ? nil : begunCount))
+        session.console.say(
+            Self.summary(
+                of: moves, begunCount: dryRun ? nil : begunCount, runningCount: runningCount))
+    }
+
+    /// The partitions that are moving already, which a plan leaves out.
+    private static func runningMoves(
+        _ client: CordwoodClient
+    ) async throws -> [(topic: String, number: Int)] {
+        do {
+            let pending = try await client.listPendingPartitions() ?? []
+            return pending.filter(\.isMoving).map { ($0.topic, $0.partition) }
+        } catch {
+            guard !error.isRetryable else { throw error }
+            // A caller that may not balance either hears so from that call.
+            return []
+        }
     }
 
     /// Begins moves and waits for them, until all have begun or their number no longer falls.
@@ -53,6 +73,11 @@ struct ClusterBalanceCommand: Verb {
         var leftCount = Int.max
         try await connection.withClient(in: session) { client in
             while leftCount > 0 {
+                let running = try await Self.runningMoves(client)
+                guard running.isEmpty else {
+                    try await balance.awaitMoves(of: running, client)
+                    continue
+                }
                 let (moves, begunCount) = try await client.balanceReplicas()
                 let begun = Array(moves.prefix(begunCount))
                 session.console.say(Self.summary(of: begun, begunCount: begun.count))
@@ -82,8 +107,15 @@ struct ClusterBalanceCommand: Verb {
     }
 
     /// - Parameter begunCount: The number of moves that have begun; `nil` for a dry run.
-    static func summary(of moves: [ReplicaMove], begunCount: Int?) -> String {
-        guard !moves.isEmpty else { return "nothing to move: the servers are even" }
+    /// - Parameter runningCount: The number of partitions that were moving before.
+    static func summary(
+        of moves: [ReplicaMove], begunCount: Int?, runningCount: Int = 0
+    ) -> String {
+        guard !moves.isEmpty else {
+            guard runningCount > 0 else { return "nothing to move: the servers are even" }
+            return "nothing to move now, with \(HumanText.noun(runningCount, "partition")) moving "
+                + "already: run the command again later, or with --wait"
+        }
         func text(_ moves: ArraySlice<ReplicaMove>) -> String {
             let bytes = moves.reduce(0) { $0 + Double($1.bytes) }
             return "\(HumanText.noun(moves.count, "replica")), \(HumanText.bytes(bytes))"

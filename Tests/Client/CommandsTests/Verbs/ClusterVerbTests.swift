@@ -161,6 +161,25 @@ struct ClusterVerbTests {
         }
     }
 
+    @Test("a balance that waits also evens out the partitions that were moving when it began")
+    func balanceAfterMoves() async throws {
+        try await withCluster(of: 2) { server in
+            _ = try await server.client.createTopic(
+                "orders", partitions: 4, settings: ["replicas": "1"])
+            for partition in 0..<4 {
+                while await run(server, "move", "orders", "\(partition)", "--to", "1").status
+                    != .success
+                {
+                    try await Task.sleep(for: .milliseconds(50))
+                }
+            }
+            let result = await run(server, "balance", "--wait")
+            #expect(result.status == .success, "\(result.captured.console)")
+            let places = try await server.client.describeTopic("orders").partitions
+            #expect(places.count { $0.replicas.contains("server-2") } == 2)
+        }
+    }
+
     @Test("a healthy server alone ends with 0, as text and as JSON")
     func alone() async throws {
         try await withCordwood(topics: ["orders"]) { server in
