@@ -84,6 +84,15 @@ long cordwood_pread_direct(int descriptor, void *buffer, size_t count, int64_t p
 }
 #endif
 
+void cordwood_omit_access_time(int descriptor) {
+#ifdef O_NOATIME
+    // Only the file's owner may; others keep the access time.
+    (void)fcntl(descriptor, F_SETFL, O_NONBLOCK | O_NOATIME);
+#else
+    (void)descriptor;
+#endif
+}
+
 int cordwood_syncfs(int descriptor) {
 #ifdef __linux__
     return syncfs(descriptor);

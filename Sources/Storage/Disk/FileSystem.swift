@@ -79,11 +79,11 @@ public protocol File: AnyObject, Sendable {
     /// After an error, any part of them may be in the file.
     func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError)
 
-    /// Writes whole blocks of 4 KiB at a multiple of that, bypassing the page cache where that is safe.
+    /// Writes pieces as whole blocks of 4 KiB at a multiple of that, and fills the last one with zeros.
     ///
-    /// They still need a ``sync()``. No other call may read or write through this object meanwhile; the
+    /// The blocks bypass the page cache where that is safe. They still need a ``sync()``. No other call may read or write through this object meanwhile; the
     /// kernel drops the pages that other readers of the file have cached.
-    func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError)
+    func writeBlocks(_ pieces: [[UInt8]], at position: UInt64) throws(FileError)
 
     /// Sets the file's length by truncating it or appending zeros.
     func truncate(to size: UInt64) throws(FileError)
@@ -104,7 +104,10 @@ public protocol File: AnyObject, Sendable {
 }
 
 extension File {
-    public func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError) {
+    public func writeBlocks(_ pieces: [[UInt8]], at position: UInt64) throws(FileError) {
+        var bytes: [UInt8] = []
+        for piece in pieces { bytes += piece }
+        bytes += repeatElement(0, count: -bytes.count & 4095)
         try write(bytes, at: position)
     }
 

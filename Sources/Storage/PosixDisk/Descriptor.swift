@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CSystemCalls
 internal import Disk
 internal import Glibc
 internal import Synchronization
@@ -94,6 +95,8 @@ final class Descriptor: Sendable {
             guard known == nil || known == facts.identity else {
                 throw SystemCall.error(.open, path, code: ESTALE)
             }
+            // Each read that follows an append would otherwise change the inode.
+            if mode != .read { cordwood_omit_access_time(number) }
             return (number, facts.identity)
         } catch {
             SystemCall.close(number)

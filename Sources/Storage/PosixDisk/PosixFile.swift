@@ -134,11 +134,19 @@ final class PosixFile: File {
         }
     }
 
-    func writeBlocks(_ bytes: [UInt8], at position: UInt64) throws(FileError) {
+    func writeBlocks(_ pieces: [[UInt8]], at position: UInt64) throws(FileError) {
+        let blockCount = pieces.reduce(Self.blockSize - 1) { $0 + $1.count } / Self.blockSize
         let aligned = UnsafeMutableRawBufferPointer.allocate(
-            byteCount: bytes.count, alignment: Self.blockSize)
+            byteCount: blockCount * Self.blockSize, alignment: Self.blockSize)
         defer { aligned.deallocate() }
-        bytes.withUnsafeBytes { aligned.copyMemory(from: $0) }
+        var rest = aligned[...]
+        for piece in pieces {
+            piece.withUnsafeBytes {
+                UnsafeMutableRawBufferPointer(rebasing: rest).copyMemory(from: $0)
+            }
+            rest = rest.dropFirst(piece.count)
+        }
+        rest.initializeMemory(as: UInt8.self, repeating: 0)
         try owner.writing(descriptor) { number throws(FileError) in
             let isAllowed = allowsDirect.withLock { known in
                 if known == nil { known = cordwood_allows_direct(number) != 0 }

@@ -131,33 +131,41 @@ enum SystemCall {
         _ descriptor: Int32, _ pieces: [UnsafeRawBufferPointer], at position: UInt64,
         _ path: String
     ) throws(FileError) {
-        var vectors: [iovec] = []
-        vectors.reserveCapacity(pieces.count)
-        for piece in pieces where !piece.isEmpty {
-            vectors.append(
-                iovec(
-                    iov_base: UnsafeMutableRawPointer(mutating: piece.baseAddress),
-                    iov_len: piece.count))
+        try withUnsafeTemporaryAllocation(of: iovec.self, capacity: pieces.count) {
+            room throws(FileError) in
+            var count = 0
+            for piece in pieces where !piece.isEmpty {
+                let start = UnsafeMutableRawPointer(mutating: piece.baseAddress)
+                room.initializeElement(at: count, to: iovec(iov_base: start, iov_len: piece.count))
+                count += 1
+            }
+            try write(descriptor, vectors: room.extracting(..<count), at: position, path)
         }
+    }
+
+    private static func write(
+        _ descriptor: Int32, vectors: UnsafeMutableBufferPointer<iovec>, at position: UInt64,
+        _ path: String
+    ) throws(FileError) {
         var first = 0
         var done = 0
         while first < vectors.count {
             let offset = try fileOffset(position, plus: done, .write, path)
             let window = min(vectors.count - first, piecesMax)
-            let count = try vectors.withUnsafeBufferPointer { all throws(FileError) in
-                try retrying(.write, path) {
-                    pwritev(descriptor, all.baseAddress.map { $0 + first }, Int32(window), offset)
-                }
+            let count = try retrying(.write, path) {
+                pwritev(descriptor, vectors.baseAddress.map { $0 + first }, Int32(window), offset)
             }
             // A device that writes nothing and reports no error would cause an endless loop.
             guard count > 0 else { throw error(.write, path, code: EIO) }
             done += count
-            advance(&vectors, &first, by: count)
+            advance(vectors, &first, by: count)
         }
     }
 
     /// Skips the written bytes at the front of the pieces.
-    private static func advance(_ vectors: inout [iovec], _ first: inout Int, by count: Int) {
+    private static func advance(
+        _ vectors: UnsafeMutableBufferPointer<iovec>, _ first: inout Int, by count: Int
+    ) {
         var rest = count
         while rest > 0 {
             let length = vectors[first].iov_len

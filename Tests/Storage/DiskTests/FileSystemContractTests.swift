@@ -20,6 +20,17 @@ struct FileSystemContractTests {
         #expect(try file.read(10, at: 0) == [1, 2, 9, 9, 5, 6])
     }
 
+    @Test("fills the last of several blocks with zeros", arguments: Implementation.allCases)
+    func writesBlocks(_ implementation: Implementation) throws {
+        let disk = try TestDisk(implementation)
+        let file = try disk.files.open(disk.path("a"), .create)
+        try file.writeBlocks([[UInt8](repeating: 9, count: 3 << 12)], at: 0)
+        let pieces: [[UInt8]] = [[1, 2], [], [UInt8](repeating: 3, count: 4095)]
+        try file.writeBlocks(pieces, at: 0)
+        let rest = [UInt8](repeating: 0, count: 4095) + [UInt8](repeating: 9, count: 4096)
+        #expect(try file.read(4 << 12, at: 0) == pieces.flatMap(\.self) + rest)
+    }
+
     @Test("takes more pieces in one write than the system does", arguments: Implementation.allCases)
     func writesManyPieces(_ implementation: Implementation) throws {
         let disk = try TestDisk(implementation)

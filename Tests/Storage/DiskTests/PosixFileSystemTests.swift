@@ -149,6 +149,19 @@ struct PosixFileSystemTests {
         withExtendedLifetime((file, lock)) {}
     }
 
+    @Test("leaves the access time of a file that it writes and reads")
+    func keepsAccessTime() throws {
+        let disk = try TestDisk(.posix)
+        let file = try disk.files.open(disk.path("a"), .create)
+        try file.write([1], at: 0)
+        let past = timeval(tv_sec: 1000, tv_usec: 0)
+        try #require(utimes(disk.path("a"), [past, past]) == 0)
+        #expect(try file.read(1, at: 0) == [1])
+        var facts = stat()
+        try #require(stat(disk.path("a"), &facts) == 0)
+        #expect(facts.st_atim.tv_sec == past.tv_sec)
+    }
+
     @Test("is denied what the system denies", .enabled(if: getuid() != 0))
     func refusesPermission() throws {
         #expect(reason { _ = try PosixFileSystem().open("/etc/shadow", .readWrite) } == .permission)

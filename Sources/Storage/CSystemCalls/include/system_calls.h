@@ -22,6 +22,9 @@ int cordwood_allows_direct(int descriptor);
 // Makes reads and writes of a descriptor bypass the page cache, or use it again; returns like fcntl.
 int cordwood_set_direct(int descriptor, int is_direct);
 
+// Has reads of a descriptor leave the file's access time as it is, where that is permitted.
+void cordwood_omit_access_time(int descriptor);
+
 // Writes all data of the file system that contains an open file, and waits for completion.
 int cordwood_syncfs(int descriptor);
 

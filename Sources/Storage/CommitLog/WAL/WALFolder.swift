@@ -107,7 +107,7 @@ package struct WALFolder: Sendable {
         let zeros = [UInt8](repeating: 0, count: min(size, Self.fillStep))
         let file = try create(path(ofFile: number)) { file throws(FileError) in
             for start in stride(from: 0, to: size, by: zeros.count) {
-                try file.writeBlocks(Array(zeros.prefix(size - start)), at: UInt64(start))
+                try file.writeBlocks([Array(zeros.prefix(size - start))], at: UInt64(start))
                 try file.sync()
             }
         }

@@ -44,23 +44,18 @@ struct WALBatch: Sendable {
 
     /// Writes and syncs the batch; blocks.
     func run() -> Result<Void, FileError> {
-        let headerSize = Self.fixedSize + table.count + previousTable.count
-        let size = Self.padded(contents.reduce(headerSize) { $0 + $1.count })
-        var bytes = Self.header(
-            nonce: nonce, sequence: sequence, table, previous: previousTable, capacity: size)
-        for content in contents { bytes += content }
-        bytes += repeatElement(0, count: size - bytes.count)
+        let header = Self.header(nonce: nonce, sequence: sequence, table, previous: previousTable)
         return Result { () throws(FileError) in
-            try file.writeBlocks(bytes, at: UInt64(position))
+            try file.writeBlocks([header] + contents, at: UInt64(position))
             try file.sync()
         }
     }
 
     static func header(
-        nonce: UInt64, sequence: UInt64, _ table: [UInt8], previous: [UInt8], capacity: Int = 0
+        nonce: UInt64, sequence: UInt64, _ table: [UInt8], previous: [UInt8]
     ) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(capacity)
+        bytes.reserveCapacity(fixedSize + table.count + previous.count)
         bytes.appendBigEndian(UInt64(magic) << 32)
         bytes.appendBigEndian(nonce)
         bytes.appendBigEndian(sequence)

@@ -98,9 +98,11 @@ struct WALSequencer {
             return false
         }
         let place = files.take(WALBatch.padded(size), at: now)
-        let batch = WALBatch(
+        var batch = WALBatch(
             file: place.file, position: place.position, nonce: place.nonce, sequence: nextSequence,
             table: [], previousTable: previous, contents: [])
+        // It is likely to have as many records as the one before.
+        batch.table.reserveCapacity(previous.count)
         unwritten.append(Unwritten(batch: batch, size: size, time: now))
         nextSequence += 1
         batchBytes += UInt64(WALBatch.padded(size))
