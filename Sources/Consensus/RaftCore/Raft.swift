@@ -179,8 +179,16 @@ public struct Raft: Sendable {
 
     /// Whether the group has no other members.
     public var followersAreNone: Bool {
-        guard case .leader(let leadership) = state else { return configuration.members == [id] }
+        guard case .leader(let leadership) = state else { return isOnlyMember }
         return leadership.progress.isEmpty
+    }
+
+    /// Whether the configuration names this replica and no other.
+    package var isOnlyMember: Bool {
+        let configuration = configuration
+        func lacksOthers(_ ids: [ReplicaID]) -> Bool { ids.allSatisfy { $0 == id } }
+        return lacksOthers(configuration.voters) && lacksOthers(configuration.outgoing)
+            && lacksOthers(configuration.learners) && configuration.contains(id)
     }
 
     /// The leader's view of the other members; empty unless this replica leads.

@@ -22,6 +22,11 @@ public struct GroupID: Hashable, Comparable, Sendable {
     /// The group that stores consumer groups; topic ids are random and never equal this id.
     public static let consumerGroups = GroupID(high: 0x636f_7264_6772_7073, low: 0, partition: 0)
 
+    /// Hashes one word instead of three, since each append looks its group up.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(high ^ low &* 0x9e37_79b9_7f4a_7c15 &+ UInt64(partition))
+    }
+
     @inlinable
     public static func < (left: GroupID, right: GroupID) -> Bool {
         (left.high, left.low, left.partition) < (right.high, right.low, right.partition)

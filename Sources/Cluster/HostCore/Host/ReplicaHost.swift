@@ -210,6 +210,7 @@ package final class ReplicaHost {
             guard replica.group == .metadata else { return }
             if owesMembers { noteMembers(of: replica) }
             noteControl(of: replica)
+        case .event(_, .committed): break
         case .event(let replica, let event):
             // The replica may have been removed in this turn.
             if node.replica(of: replica.group) === replica { note(event, of: replica) }

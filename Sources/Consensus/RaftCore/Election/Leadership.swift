@@ -46,6 +46,14 @@ struct Leadership: Sendable {
         var round: UInt64
     }
 
+    /// Advances all timers by one tick.
+    mutating func tick() {
+        ticks += 1
+        heartbeatElapsed += 1
+        quorumElapsed += 1
+        idleTicks += 1
+    }
+
     /// Returns the position of a member in ``progress``.
     func number(of id: ReplicaID) -> Int? { progress.firstIndex { $0.id == id } }
 }

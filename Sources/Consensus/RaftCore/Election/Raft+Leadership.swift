@@ -79,10 +79,7 @@ extension Raft {
     // MARK: Time
 
     mutating func tickLeader(into effects: inout [Effect]) {
-        leadership.ticks += 1
-        leadership.heartbeatElapsed += 1
-        leadership.quorumElapsed += 1
-        leadership.idleTicks += 1
+        leadership.tick()
         if leadership.quorumElapsed >= settings.electionTicks {
             leadership.quorumElapsed = 0
             guard hasActiveQuorum() else {

@@ -20,7 +20,7 @@ extension ReplicaNode {
     /// Otherwise they wait for the next ``Output/changed(_:)`` of the replica: until more is
     /// committed, a transfer of leadership has ended, or the only voter of a group leads it.
     public func takesBatches(of bytes: Int, for replica: Replica) -> Bool {
-        switch replica.raft.proposalRefusal(expecting: nil, bytes: bytes) {
+        switch replica.proposalRefusal(bytes: bytes) {
         case nil, .storageFailed: true
         case .transferring, .tooMuchUncommitted, .staleTerm: false
         case .notLeader: !replica.isAlone || replica.isDamaged
@@ -48,11 +48,14 @@ extension ReplicaNode {
             case .appended:
                 last = last.next
                 replica.waiting.append(WaitingAppend(index: last, term: replica.raft.term))
-            case .duplicate: replica.waiting.append(waitingForDuplicate(after: last, of: replica))
+            case .duplicate:
+                replica.waiting.append(waitingForDuplicate(after: last, of: replica))
+                noteChanged(replica)
             case .refused: break
             }
         }
-        noteChanged(replica)
+        // New entries change nothing for readers until their commit, which publishes the replica.
+        if result.failure != nil { noteChanged(replica) }
         noteWritten(replica)
         return result
     }
@@ -95,9 +98,10 @@ extension ReplicaNode {
     /// Whether an append is committed; `false` if nobody here can tell, `nil` if it is undecided.
     private func outcome(of append: WaitingAppend, at replica: Replica) -> Bool? {
         if append.index == .zero { return true }
-        let isInLog =
-            replica.raft.role == .leader && replica.raft.term == append.term
-            || replica.raft.term(at: append.index) == append.term
+        let isInLog = replica.ask { raft in
+            raft.role == .leader && raft.term == append.term
+                || raft.term(at: append.index) == append.term
+        }
         guard isInLog else { return false }
         return append.index <= replica.raft.commit ? true : nil
     }

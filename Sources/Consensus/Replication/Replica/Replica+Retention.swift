@@ -20,7 +20,7 @@ extension Replica {
     /// Whether other servers have replicas of the log, which have to learn its start.
     ///
     /// True also for a replica that joins a group and does not know its members yet.
-    package var hasCopies: Bool { raft.configuration.members != [id] || raft.isRebuilding }
+    package var hasCopies: Bool { ask { !$0.isOnlyMember || $0.isRebuilding } }
 
     /// Deletes the records before an offset.
     ///

@@ -194,20 +194,24 @@ public final class Replica {
         if log.isReadOnly { log.showAll() } else { log.commit(upTo: log.lastIndex) }
     }
 
+    /// Asks the core a question in place: a call on ``raft`` itself copies it, with all its arrays.
+    @inline(__always)
+    func ask<Answer>(_ question: (inout Raft) -> Answer) -> Answer { question(&raft) }
+
     /// Whether the replica leads and knows the commit index.
-    public var isReady: Bool { raft.isReady }
+    public var isReady: Bool { ask { $0.isReady } }
 
     /// Whether the group is quiet, so that the replica needs no ticks.
     public var isQuiet: Bool { raft.isQuiet }
 
     /// Whether the log accepts no entries because of damage that no other replica can repair.
-    public var isDamaged: Bool { log.isReadOnly || isAlone && !log.damagedEntries.isEmpty }
+    public var isDamaged: Bool { log.isReadOnly || !log.damagedEntries.isEmpty && isAlone }
 
     /// Whether the log has lost entries that their copies cannot simply replace.
     package var needsRebuild: Bool { log.damagedEntries.contains { !$0.termsAreKnown } }
 
     /// Whether this is the only voter, which can become leader immediately.
-    public var isAlone: Bool { raft.isAlone }
+    public var isAlone: Bool { ask { $0.isAlone } }
 
     // MARK: Inputs
 
@@ -282,6 +286,10 @@ public final class Replica {
 
     // MARK: Appending
 
+    func proposalRefusal(bytes: Int) -> ProposalRefusal? {
+        ask { $0.proposalRefusal(expecting: nil, bytes: bytes) }
+    }
+
     /// Appends batches as the leader, one entry each, in one write.
     ///
     /// On return they are in the log and being replicated; they are committed once
@@ -292,12 +300,12 @@ public final class Replica {
     func append(
         _ batches: [BatchBuffer], bytes: Int, into outputs: inout [ReplicaOutput]
     ) throws(ProposalRefusal) -> Log.AppendResult {
-        if let refusal = raft.proposalRefusal(expecting: nil, bytes: bytes) { throw refusal }
+        if let refusal = proposalRefusal(bytes: bytes) { throw refusal }
         let first = log.nextIndex
         let result = log.append(batches, now: now)
         var infos: [EntryInfo] = []
         infos.reserveCapacity(result.outcomes.count)
-        let isAlone = raft.followersAreNone
+        let isAlone = ask { $0.followersAreNone }
         for (number, outcome) in result.outcomes.enumerated() {
             guard case .appended = outcome else { continue }
             let batch = batches[number]

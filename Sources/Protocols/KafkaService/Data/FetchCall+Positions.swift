@@ -17,9 +17,7 @@ internal import Records
 // Clients begin anew after "out of range", so only a leader may say that of records that may come.
 extension FetchCall {
     /// Visits a row: returns whether its partition may have records to read, or sets its error.
-    func examine(_ place: Int) -> Bool {
-        var row = session.rows[place]
-        defer { session.rows[place] = row }
+    func examine(_ row: inout FetchRow, at place: Int) -> Bool {
         (row.batches, row.preferredReplica) = (nil, nil)
         (row.isPassedOver, row.isIdle) = (false, false)
         guard let partition = row.partition else { return false }

@@ -88,7 +88,7 @@ final class FetchCall {
         let room = min(bytesMax, max(Self.bytesFree, connection.budget.bytesLeft))
         var left = room
         var slow: [Int] = []
-        for place in session.due where examine(place) {
+        for place in session.due where examine(&session.rows[place], at: place) {
             guard left > 0 else {
                 session.rows[place].isPassedOver = true
                 continue

@@ -94,6 +94,7 @@ extension KafkaConnection {
         response.throttleTimeMs = Int32(clamping: wait)
         response.sessionId = session?.id ?? 0
         var batches: [FetchedBatches] = []
+        batches.reserveCapacity(rows.count)
         for row in rows {
             var data = FetchResponse.PartitionData()
             data.partitionIndex = row.item.key.partition

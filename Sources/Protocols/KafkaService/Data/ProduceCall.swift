@@ -62,10 +62,11 @@ final class ProduceCall: Sendable {
     /// - Returns: Whether all are queued. Otherwise a partition's queue is full, and `onRoom` is
     ///   called with the index to continue from once it has room.
     func queue(from first: Int, onRoom: @escaping @Sendable (Int) -> Void) -> Bool {
+        var group = AppendGroup()
         for place in first..<entries.count {
             let entry = entries[place]
             if entry.partition.onRoom(for: entry.batch.count, { onRoom(place) }) { return false }
-            entry.partition.append(entry.batch, trace: trace) { self.finish(entry, $0) }
+            group.append(entry.batch, to: entry.partition, trace: trace) { self.finish(entry, $0) }
         }
         finishRow { _ in }
         return true
@@ -74,19 +75,28 @@ final class ProduceCall: Sendable {
     private func finish(_ entry: Entry, _ result: Result<Appended, Fault>) {
         let logStart = entry.partition.logStartOffset.rawValue
         finishRow { state in
-            var row = state.response.responses[entry.topic].partitionResponses[entry.row]
-            switch result {
-            case .success(let appended):
-                row.errorCode = .none
-                row.baseOffset = appended.baseOffset.rawValue
-                row.logAppendTimeMs = appended.recordTime?.rawValue ?? -1
-                row.logStartOffset = logStart
-            case .failure(let fault):
-                row.errorCode = KafkaErrorCode(fault)
-                row.errorMessage = fault.message
+            Self.fill(
+                &state.response.responses[entry.topic].partitionResponses[entry.row], with: result,
+                logStart: logStart)
+            if case .failure(let fault) = result {
                 state.refused.append(.init(place: entry.partition.name, fault: fault))
             }
-            state.response.responses[entry.topic].partitionResponses[entry.row] = row
+        }
+    }
+
+    private static func fill(
+        _ row: inout ProduceResponse.PartitionProduceResponse, with result: Result<Appended, Fault>,
+        logStart: Int64
+    ) {
+        switch result {
+        case .success(let appended):
+            row.errorCode = .none
+            row.baseOffset = appended.baseOffset.rawValue
+            row.logAppendTimeMs = appended.recordTime?.rawValue ?? -1
+            row.logStartOffset = logStart
+        case .failure(let fault):
+            row.errorCode = KafkaErrorCode(fault)
+            row.errorMessage = fault.message
         }
     }
 
@@ -146,9 +156,11 @@ extension KafkaConnection {
         var refused: [Refused] = []
         let refusal = Self.refusal(of: request)
         response.responses.reserveCapacity(request.topicData.count)
+        entries.reserveCapacity(request.topicData.reduce(0) { $0 + $1.partitionData.count })
         for topic in request.topicData {
             var rows = ProduceResponse.TopicProduceResponse()
             rows.name = topic.name
+            rows.partitionResponses.reserveCapacity(topic.partitionData.count)
             for item in topic.partitionData {
                 var row = ProduceResponse.PartitionProduceResponse()
                 row.index = item.index

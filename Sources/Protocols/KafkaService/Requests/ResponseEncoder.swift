@@ -28,7 +28,8 @@ enum ResponseEncoder {
             return .close("the answer to \(key.name) is larger than the protocol can say")
         }
         var buffers: [ByteBuffer] = []
-        var buffer = ByteBufferAllocator().buffer(capacity: 4 + writer.bytes.count)
+        let copiedBytes = gaps.reduce(0) { $0 + ($1.count < sliceSizeMin ? $1.count : 0) }
+        var buffer = ByteBufferAllocator().buffer(capacity: 4 + writer.bytes.count + copiedBytes)
         buffer.writeInteger(length)
         var written = 0
         for (gap, batches) in zip(gaps, batches) {

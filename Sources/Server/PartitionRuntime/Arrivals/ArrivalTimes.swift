@@ -63,8 +63,8 @@ struct ArrivalTimes: Sendable, Equatable {
 
     /// Forgets the records from an offset on.
     mutating func cut(to end: Offset) {
+        guard !spans.isEmpty, end < self.end else { return }
         let kept = spans.partitionPoint { $0.end <= end }
-        guard kept < spans.count else { return }
         let start = kept > 0 ? spans[kept - 1].end : .zero
         if start < end { spans[kept].end = end }
         spans.removeLast(spans.count - kept - (start < end ? 1 : 0))

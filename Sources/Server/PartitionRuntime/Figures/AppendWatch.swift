@@ -56,15 +56,14 @@ extension ServerMeters {
     ///
     /// - Parameter isAlone: Whether no other server had to have the batches.
     func add(_ times: [AppendWatch.Times], isAlone: Bool) {
-        produce.record(nanoseconds: times.map { $0.committed - $0.start.arrived })
-        stages.queue.record(nanoseconds: times.map { $0.start.taken - $0.start.arrived })
-        stages.append.record(nanoseconds: times.map { $0.start.written - $0.start.taken })
-        stages.sync.record(
-            nanoseconds: times.compactMap { times in
-                times.synced.map { $0 - times.start.written }
-            })
-        guard !isAlone else { return }
-        stages.replicate.record(
-            nanoseconds: times.map { $0.committed - ($0.synced ?? $0.start.written) })
+        for batch in times {
+            let start = batch.start
+            produce.record(nanoseconds: batch.committed - start.arrived)
+            stages.queue.record(nanoseconds: start.taken - start.arrived)
+            stages.append.record(nanoseconds: start.written - start.taken)
+            if let synced = batch.synced { stages.sync.record(nanoseconds: synced - start.written) }
+            guard !isAlone else { continue }
+            stages.replicate.record(nanoseconds: batch.committed - (batch.synced ?? start.written))
+        }
     }
 }

@@ -225,9 +225,6 @@ package final class ReplicaManager: Sendable {
         if message.messages.isEmpty { whenProcessed() }
     }
 
-    /// The number of log shards.
-    package var shardCount: Int { shards.count }
-
     /// Runs a closure on the thread of a group's shard, after all earlier commands; for tests only.
     package func inspect<Value: Sendable>(
         hostOf group: GroupID = .metadata, _ body: @escaping @Sendable (ReplicaHost) -> Value

@@ -38,7 +38,9 @@ public final class Partition: Sendable {
     package let traffic = PartitionTraffic()
 
     struct Published {
-        var snapshot: LogSnapshot?
+        private(set) var snapshot: LogSnapshot?
+        /// The offsets of the snapshot, which are read without copying it.
+        private(set) var bounds: Range<Offset>?
         var term = Term.zero
         /// The term in which this node leads the partition; `nil` if it does not.
         var leadingTerm: Term?
@@ -70,7 +72,12 @@ public final class Partition: Sendable {
 
         var isFollowingClosely: Bool { follows && !isLagging && refusal == nil }
 
-        var bounds: Range<Offset>? { snapshot.map { $0.logStartOffset..<$0.highWatermark } }
+        mutating func show(_ snapshot: consuming LogSnapshot) {
+            bounds = snapshot.logStartOffset..<snapshot.highWatermark
+            self.snapshot = consume snapshot
+        }
+
+        mutating func hideSnapshot() { (snapshot, bounds) = (nil, nil) }
 
         mutating func takeLeaderWaiters() -> [Waiter] {
             defer { leaderWaiters = [] }
@@ -119,7 +126,7 @@ public final class Partition: Sendable {
 
     /// The offset of the first record in the log.
     public var logStartOffset: Offset {
-        published.withLock { $0.snapshot?.logStartOffset ?? .zero }
+        published.withLock { $0.bounds?.lowerBound ?? .zero }
     }
 
     /// The term under which records are appended: the leader epoch of Kafka's clients.
@@ -202,7 +209,7 @@ public final class Partition: Sendable {
 
     /// The offset after the last committed record; readers see the records before it.
     public var highWatermark: Offset {
-        published.withLock { $0.snapshot?.highWatermark ?? .zero }
+        published.withLock { $0.bounds?.upperBound ?? .zero }
     }
 
     // MARK: Appending
@@ -222,8 +229,10 @@ public final class Partition: Sendable {
     }
 
     /// Appends a batch only if the partition is led here in a given term.
+    ///
+    /// - Parameter wakes: Whether to wake the log thread; `false` only for an ``AppendGroup``.
     package func append(
-        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil,
+        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil, wakes: Bool = true,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
         let accepted: BatchBuffer
@@ -239,7 +248,7 @@ public final class Partition: Sendable {
             // Use the size before compression: callers waited for that much room.
             if let refusal = self.refusal(inbox, size: batch.count) { return refusal }
             inbox.add(accepted, recordCount: recordCount, inTerm: term, trace: trace, pending)
-            announce(&inbox)
+            announce(&inbox, wakes: wakes)
             return nil
         }
         if let refusal { pending.complete(.failure(refusal)) }
@@ -355,10 +364,10 @@ public final class Partition: Sendable {
         return nil
     }
 
-    private func announce(_ inbox: inout Inbox) {
+    private func announce(_ inbox: inout Inbox, wakes: Bool = true) {
         guard !inbox.isAnnounced else { return }
         inbox.isAnnounced = true
-        shard.submit(.ready(self))
+        shard.queue.push(.ready(self), canWait: !wakes)
     }
 
     // MARK: Queries
@@ -489,13 +498,16 @@ extension Partition {
     /// Publishes a snapshot to readers, and wakes the waiters whose offset it passes.
     ///
     /// - Parameter isSole: Whether no other server can know more committed records.
-    func publish(_ snapshot: LogSnapshot, state: PartitionState, isSole: Bool, hasCopies: Bool) {
+    /// - Returns: The callbacks of the readers of many partitions, which the caller runs.
+    func publish(
+        _ snapshot: LogSnapshot, state: PartitionState, isSole: Bool, hasCopies: Bool
+    ) -> [ChangeQueue.Callback] {
         var callbacks: [ChangeQueue.Callback] = []
         let woken = published.withLock { published -> [any RecordsWaiter] in
             let before = published.bounds
             precondition(
                 snapshot.highWatermark >= before?.upperBound ?? .zero, "the high watermark fell")
-            published.snapshot = snapshot
+            published.show(snapshot)
             let hasRecords = snapshot.highWatermark != before?.upperBound
             if hasRecords || snapshot.logStartOffset != before?.lowerBound {
                 callbacks = published.subscribers.noteChange(isUrgent: hasRecords)
@@ -513,7 +525,7 @@ extension Partition {
             return woken
         }
         for waiter in woken { waiter.wake(.success(())) }
-        for callback in callbacks { callback() }
+        return callbacks
     }
 
     /// Records damage that was found while the log is open; returns whether it is new.
@@ -545,7 +557,7 @@ extension Partition {
     /// falls, as after a restart.
     func resume(_ snapshot: LogSnapshot, state: PartitionState) {
         published.withLock { published in
-            published.snapshot = snapshot
+            published.show(snapshot)
             published.state = state
             published.refusal = nil
             published.subscribers.noteChange(isUrgent: false)
@@ -568,7 +580,7 @@ extension Partition {
             callbacks = published.subscribers.noteChange(isUrgent: true)
             published.refusal = published.refusal ?? fault
             published.state = state
-            if !keepingSnapshot { published.snapshot = nil }
+            if !keepingSnapshot { published.hideSnapshot() }
             defer { published.waiters = [] }
             return published.waiters.map(\.waiter) + published.takeLeaderWaiters()
         }

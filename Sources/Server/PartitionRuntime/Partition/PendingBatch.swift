@@ -41,18 +41,19 @@ final class PendingBatch: Sendable {
     typealias Completion = @Sendable (Outcome) -> Void
 
     private enum State {
-        case waiting([Completion])
+        /// Most batches have one callback, which needs no array.
+        case waiting(first: Completion?, others: [Completion])
         case done(Outcome)
     }
 
     private let state: Mutex<State>
 
     init() {
-        state = Mutex(.waiting([]))
+        state = Mutex(.waiting(first: nil, others: []))
     }
 
     init(_ completion: @escaping Completion) {
-        state = Mutex(.waiting([completion]))
+        state = Mutex(.waiting(first: completion, others: []))
     }
 
     /// The outcome if there is one.
@@ -64,14 +65,15 @@ final class PendingBatch: Sendable {
 
     /// Sets the outcome and runs all callbacks on the calling thread.
     func complete(_ outcome: Outcome) {
-        let completions = state.withLock { state -> [Completion] in
-            guard case .waiting(let completions) = state else {
+        let (first, others) = state.withLock { state -> (Completion?, [Completion]) in
+            guard case .waiting(let first, let others) = state else {
                 preconditionFailure("a batch is completed once")
             }
             state = .done(outcome)
-            return completions
+            return (first, others)
         }
-        for completion in completions { completion(outcome) }
+        first?(outcome)
+        for completion in others { completion(outcome) }
     }
 
     /// Calls back with the outcome, at once if it is known.
@@ -79,10 +81,10 @@ final class PendingBatch: Sendable {
         let outcome = state.withLock { state -> Outcome? in
             switch state {
             case .done(let outcome): return outcome
-            case .waiting(var completions):
-                state = .waiting([])
-                completions.append(completion)
-                state = .waiting(completions)
+            case .waiting(let first, var others):
+                state = .waiting(first: nil, others: [])
+                others.append(completion)
+                state = .waiting(first: first, others: others)
                 return nil
             }
         }

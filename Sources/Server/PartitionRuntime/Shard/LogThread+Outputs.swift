@@ -15,7 +15,10 @@ extension LogThread {
         wal.startWork()
         // The control plane knows a leader before the callers that wait for one are woken.
         report(host.takeReports())
-        for output in outputs { perform(output) }
+        // A fetch that is woken last finds the records of all partitions, and needs one response.
+        var readers: [ChangeQueue.Callback] = []
+        for output in outputs { perform(output, &readers) }
+        for wake in readers { wake() }
     }
 
     /// Passes reports to the control plane.
@@ -28,7 +31,9 @@ extension LogThread {
         shard.hooks.report(reports)
     }
 
-    private mutating func perform(_ output: ReplicaNode.Output) {
+    private mutating func perform(
+        _ output: ReplicaNode.Output, _ readers: inout [ChangeQueue.Callback]
+    ) {
         switch output {
         case .send(let message):
             guard !disk.isRetired else { return }
@@ -48,7 +53,7 @@ extension LogThread {
         case .expired: break
         case .changed(let replica):
             guard let log = replica.partitionReplica else { return }
-            log.publish()
+            log.publish(wakingLater: &readers)
             log.answerDeletions()
             observeFailure(of: log)
             if log.isHeldBack { shard.submit(.ready(log.partition)) }

@@ -267,6 +267,13 @@ final class PartitionReplica {
 
     /// Publishes committed records to readers, and whether this replica leads.
     func publish() {
+        var readers: [ChangeQueue.Callback] = []
+        publish(wakingLater: &readers)
+        for wake in readers { wake() }
+    }
+
+    /// Publishes like ``publish()``, but leaves it to the caller to wake the readers of many partitions.
+    func publish(wakingLater readers: inout [ChangeQueue.Callback]) {
         arrivals.look(at: replica, of: partition)
         let failure = failure
         let state: PartitionState =
@@ -279,7 +286,8 @@ final class PartitionReplica {
             isSucceeding = false
             partition.resume(log.snapshot, state: state)
         }
-        partition.publish(log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
+        readers += partition.publish(
+            log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
         if let failure { fail(failure) }
         partition.setLeading(
             inTerm: replica.isReady && failure == nil ? replica.raft.term : nil)
@@ -290,9 +298,9 @@ final class PartitionReplica {
     /// The last other replica may have led the group until just now; then this one has its records,
     /// but not all of them are known to be committed.
     var isSole: Bool {
-        let hasFailed = failure != nil || replica.isDamaged
-        return replica.isAlone
-            && (replica.isReady || hasFailed || replica.raft.commit == replica.raft.lastIndex)
+        replica.isAlone
+            && (replica.isReady || failure != nil || replica.isDamaged
+                || replica.raft.commit == replica.raft.lastIndex)
     }
 
     /// Publishes whether the partition has a leader elsewhere.

@@ -15,8 +15,6 @@ struct FrameBatch {
     private let salt: UInt64
     private let term: Term
     private let durableIndex: LogIndex
-    /// Keeps the memory of `pieces` alive.
-    private var buffers: [BatchBuffer] = []
     /// Memory for the frame headers of replicated entries.
     private var envelopes: EntryMemory?
 
@@ -30,6 +28,8 @@ struct FrameBatch {
     }
 
     /// Stamps a batch and writes its frame header in front of it, both in place.
+    ///
+    /// The caller keeps the batch alive until the write.
     mutating func add(_ batch: BatchBuffer, _ header: BatchHeader) {
         let bytes = unsafe batch.mutableBytes
         unsafe BatchHeader.stamp(
@@ -43,7 +43,6 @@ struct FrameBatch {
         let room = unsafe batch.frame
         unsafe frame.write(to: UnsafeMutableRawBufferPointer(rebasing: room[..<FrameHeader.size]))
         unsafe pieces.append(UnsafeRawBufferPointer(room))
-        buffers.append(batch)
         note(frame)
     }
 

@@ -63,6 +63,7 @@ extension Log {
         }
         producers.expire(now: producerTime)
         var run = FrameBatch(log: self)
+        defer { extendLifetime(batches) }
         for batch in batches {
             var header = unsafe BatchHeader(reading: batch.bytes)
             if header.producerID >= 0 {
