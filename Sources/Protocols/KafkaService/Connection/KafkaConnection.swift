@@ -67,6 +67,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     /// Whether the next piece waits for its turn on the event loop.
     private var isPieceDue = false
 
+    /// Whether written responses wait for others that are likely to be answered in this turn of the loop.
+    private var isFlushDue = false
     /// The kinds of the requests that the client has sent, for measurements.
     private var requestKinds: [ApiKey: RequestWatch.Kind] = [:]
 
@@ -454,11 +456,30 @@ final class KafkaConnection: ChannelDuplexHandler {
             }
         }
         if isSent {
-            context?.flush()
+            if underWay.isEmpty { flush() } else { flushSoon() }
             writePiece()
         }
         lastActivity = registry.seconds
         if isDraining { closeIfDone() } else { goOn() }
+    }
+
+    private func flush() {
+        isFlushDue = false
+        context?.flush()
+    }
+
+    /// Flushes after the queued tasks, so that the responses of one sync share a system call.
+    private func flushSoon() {
+        guard !isFlushDue, let context else { return }
+        isFlushDue = true
+        context.eventLoop.assumeIsolated().execute { [self] in if isFlushDue { flush() } }
+    }
+
+    /// Closes the channel, after the responses that are written.
+    private func closeChannel() {
+        isClosing = true
+        if isFlushDue { flush() }
+        context?.close(promise: nil)
     }
 
     private func requestKind(_ key: ApiKey) -> RequestWatch.Kind {
@@ -520,7 +541,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         registry.logRefusal(
             logger, "closed a Kafka connection", reason: reason, host: clientHost,
             software: software)
-        context?.close(promise: nil)
+        closeChannel()
     }
 
     /// Logs and counts the partitions for which a request failed.
@@ -567,8 +588,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     private func closeIfDone() {
         guard !isClosing, pieces.isEmpty, fetches.isEmpty, !underWay.contains(where: \.isProduce)
         else { return }
-        isClosing = true
-        context?.close(promise: nil)
+        closeChannel()
     }
 
     /// Checks the deadlines; called once a second.
@@ -599,9 +619,8 @@ final class KafkaConnection: ChannelDuplexHandler {
         } else if let fault = loginFault(at: now) {
             close(because: fault)
         } else if underWay.isEmpty, idle > settings.idleMax / 1000 {
-            isClosing = true
             logger.debug("closed an idle Kafka connection", metadata: ["client": "\(clientHost)"])
-            context?.close(promise: nil)
+            closeChannel()
         }
     }
 

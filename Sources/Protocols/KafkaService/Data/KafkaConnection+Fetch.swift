@@ -94,38 +94,40 @@ extension KafkaConnection {
         response.throttleTimeMs = Int32(clamping: wait)
         response.sessionId = session?.id ?? 0
         var batches: [FetchedBatches] = []
-        batches.reserveCapacity(rows.count)
-        for row in rows {
-            var data = FetchResponse.PartitionData()
-            data.partitionIndex = row.item.key.partition
-            data.errorCode = row.errorCode
-            data.highWatermark = row.highWatermark
-            data.lastStableOffset = row.highWatermark
-            data.logStartOffset = row.logStart
-            data.abortedTransactions = nil
-            data.preferredReadReplica = row.preferredReplica ?? -1
-            data.records = .external(count: row.byteCount)
-            if let found = row.batches, !found.isEmpty {
-                batches.append(found)
-                row.partition?.countRead(found, from: Offset(row.item.offset))
+        var rest = rows[...]
+        while let key = rest.first?.item.key {
+            let ofTopic = rest.prefix {
+                $0.item.key.topicID == key.topicID && $0.item.key.topic == key.topic
             }
-            let isSameTopic =
-                response.responses.last.map {
-                    $0.topic == row.item.key.topic && $0.topicId == row.item.key.topicID
-                } ?? false
-            if !isSameTopic {
-                var topic = FetchResponse.FetchableTopicResponse()
-                topic.topic = row.item.key.topic
-                topic.topicId = row.item.key.topicID
-                response.responses.append(topic)
-            }
-            response.responses[response.responses.count - 1].partitions.append(data)
+            rest = rest[ofTopic.endIndex...]
+            var topic = FetchResponse.FetchableTopicResponse()
+            (topic.topic, topic.topicId) = (key.topic, key.topicID)
+            topic.partitions = ofTopic.map(Self.data)
+            response.responses.append(topic)
+        }
+        for place in rows.indices {
+            guard let found = rows[place].batches, !found.isEmpty else { continue }
+            batches.append(found)
+            rows[place].partition?.countRead(found, from: Offset(rows[place].item.offset))
         }
         if call.version >= 16, rows.contains(where: { $0.errorCode == .notLeaderOrFollower }) {
             response.nameLeaders(LeaderHints(self), of: rows)
         }
         call.answer.send(response, .fetch, call.version, filling: batches)
         pause(milliseconds: wait)
+    }
+
+    private static func data(of row: FetchRow) -> FetchResponse.PartitionData {
+        var data = FetchResponse.PartitionData()
+        data.partitionIndex = row.item.key.partition
+        data.errorCode = row.errorCode
+        data.highWatermark = row.highWatermark
+        data.lastStableOffset = row.highWatermark
+        data.logStartOffset = row.logStart
+        data.abortedTransactions = nil
+        data.preferredReadReplica = row.preferredReplica ?? -1
+        data.records = .external(count: row.byteCount)
+        return data
     }
 
     private static func place(of row: FetchRow) -> String {

@@ -36,13 +36,13 @@ final class Catalog: Sendable {
 
     private struct State {
         var entries: [String: Entry] = [:]
-        var names: [TopicID: String] = [:]
+        var byID: [TopicID: Entry] = [:]
         /// The keys of ``entries``, ascending.
         var sorted: [String] = []
-        var isClosed = false
     }
 
     private let state = Mutex(State())
+    private let closed = Atomic(false)
     private let view: SharedView
     private let hasPeers: Bool
 
@@ -68,9 +68,7 @@ final class Catalog: Sendable {
         }
     }
 
-    subscript(_ id: TopicID) -> Entry? {
-        state.withLock { state in state.names[id].flatMap { state.entries[$0] } }
-    }
+    subscript(_ id: TopicID) -> Entry? { state.withLock { $0.byID[id] } }
 
     func entry(_ name: String) throws(Fault) -> Entry {
         if let entry = self[name] { return entry }
@@ -93,15 +91,10 @@ final class Catalog: Sendable {
     }
 
     /// Whether the broker is closing, or closed.
-    var isClosed: Bool { state.withLock { $0.isClosed } }
+    var isClosed: Bool { closed.load(ordering: .sequentiallyConsistent) }
 
     /// Refuses further lookups of partitions; returns whether the catalog was open.
-    func close() -> Bool {
-        state.withLock { state in
-            defer { state.isClosed = true }
-            return !state.isClosed
-        }
-    }
+    func close() -> Bool { !closed.exchange(true, ordering: .sequentiallyConsistent) }
 
     // MARK: Changes
 
@@ -124,7 +117,7 @@ final class Catalog: Sendable {
         state.withLock { state in
             for entry in entries {
                 let name = entry.topic.name
-                state.names[entry.topic.id] = name
+                state.byID[entry.topic.id] = entry
                 guard state.entries.updateValue(entry, forKey: name) == nil else { continue }
                 state.sorted.insert(name, at: state.sorted.partitionPoint { $0 < name })
             }
@@ -133,7 +126,7 @@ final class Catalog: Sendable {
 
     func remove(_ topics: [ClusterState.Topic]) {
         state.withLock { state in
-            for topic in topics { (state.entries[topic.name], state.names[topic.id]) = (nil, nil) }
+            for topic in topics { (state.entries[topic.name], state.byID[topic.id]) = (nil, nil) }
             state.sorted = state.sorted.filter { state.entries[$0] != nil }
         }
     }
