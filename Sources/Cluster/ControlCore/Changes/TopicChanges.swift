@@ -183,8 +183,8 @@ package final class TopicChanges {
                 context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
             }
             let lastTerm = max(topic.initialTerm, terms.reduce(storedTerm, max).rawValue)
-            let gap = mayBeRestored(topic) ? Survivors.termGap : 0
-            return [.topic(.delete(id: topic.id, lastTerm: lastTerm + gap))]
+            // `cluster recover` may raise a term before the event is committed.
+            return [.topic(.delete(id: topic.id, lastTerm: lastTerm + Survivors.termGap))]
         }
         proposals.submit(decide, then: finishing(completion))
     }
@@ -192,22 +192,13 @@ package final class TopicChanges {
     /// A failure does not stop the deletion, which may be the way to get room on the disk.
     private func countDeletion() {
         do throws(Fault) {
-            try context.deletedTerms.countDeletion()
+            let term = context.metadataTerm
+            try context.deletedTerms.countDeletion(metadataTerm: term)
         } catch {
             context.log(
                 .warning,
                 "cannot count a topic's deletion; restart its Kafka clients if it is created again",
                 ["error": "\(error)"])
-        }
-    }
-
-    /// Whether `cluster recover` may raise the term of a partition before a deletion is committed.
-    private func mayBeRestored(_ topic: ClusterState.Topic) -> Bool {
-        let view = context.view
-        return topic.placements.enumerated().contains { number, placement in
-            let leader = view.leader(of: GroupID(topic: topic.id, partition: number))
-            return leader?.server == nil
-                || !placement.replicas.allSatisfy { view.isConnected($0.server) }
         }
     }
 

@@ -28,7 +28,7 @@ final class ControlContext {
     var failure: Fault?
     /// The term of the last event at the start; the view knows no term before the first election.
     var termAtStart = Term.zero
-    lazy var deletedTerms = DeletedTerms(in: directory)
+    lazy var deletedTerms = DeletedTerms(in: directory, isStandalone: !settings.layout.hasPeers)
 
     private var waits: [Wait] = []
     private var ticketCount: UInt64 = 0
@@ -53,6 +53,8 @@ final class ControlContext {
     var topicDefaults: TopicDefaults {
         TopicDefaults(of: state, configured: settings.topicDefaults)
     }
+
+    var metadataTerm: Term { view.leader(of: .metadata)?.term ?? termAtStart }
 
     /// Applies a change that the owner has observed.
     func observe(_ change: ViewChange) { view.apply(change, at: now.milliseconds) }

@@ -11,29 +11,34 @@ internal import Records
 /// equal one they keep their position in the deleted topic.
 ///
 /// Invariant: each start of a standalone server raises all terms by one, so none exceeds that of the
-/// metadata log plus the number of deletions. That number is in a file of its own, which earlier
-/// releases ignore.
+/// metadata log plus the number of deletions. If the server founds a cluster, its metadata log
+/// continues above the deleted terms.
 struct DeletedTerms {
     private let directory: DataDirectory
-    private var count: UInt64
-    /// The term after the highest one of the topics that were deleted since the start.
-    private var floor: UInt64 = 0
+    private let isStandalone: Bool
+    private var deletions: DeletionCount
 
-    /// Reads the number of deletions; a damaged file counts as none, which loses no data.
-    init(in directory: DataDirectory) {
+    init(in directory: DataDirectory, isStandalone: Bool) {
         self.directory = directory
-        count = min((try? directory.readDeletionCount()) ?? 0, ClusterState.termFloorMax)
+        self.isStandalone = isStandalone
+        deletions = DeletionCount(in: directory)
     }
 
     /// The term of the first leader of a new partition.
-    func firstTerm(metadataTerm: Term) -> UInt64 { max(1, metadataTerm.rawValue + count, floor) }
+    func firstTerm(metadataTerm: Term) -> UInt64 {
+        max(1, metadataTerm.rawValue + (isStandalone ? deletions.count : 0), deletions.termFloor)
+    }
 
     /// Counts a deletion that a standalone server is about to propose, also if this throws.
-    mutating func countDeletion() throws(Fault) {
-        count = count < ClusterState.termFloorMax ? count + 1 : 0
-        try directory.write(deletionCount: count)
+    mutating func countDeletion(metadataTerm: Term) throws(Fault) {
+        deletions.count += 1
+        deletions.termFloor = firstTerm(metadataTerm: metadataTerm)
+        if deletions.termFloor > ClusterState.termFloorMax { deletions = DeletionCount() }
+        try deletions.write(in: directory)
     }
 
     /// Notes a deleted partition: a log that was reopened has had more elections than there were starts.
-    mutating func noteDeletion(inTerm term: Term) { floor = max(floor, term.rawValue + 1) }
+    mutating func noteDeletion(inTerm term: Term) {
+        deletions.termFloor = max(deletions.termFloor, term.rawValue + 1)
+    }
 }

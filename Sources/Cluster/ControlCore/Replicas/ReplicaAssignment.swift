@@ -11,15 +11,14 @@ struct ReplicaAssignment {
     private let state: ClusterState
     private let identity: NodeIdentity
     private let hasPeers: Bool
-    /// The term of the metadata log.
+    /// The term of the first leader of a new partition, as far as this server knows deleted topics.
     private let firstTerm: UInt64
 
     init(_ context: ControlContext) {
         state = context.state
         identity = context.settings.identity
         hasPeers = context.settings.layout.hasPeers
-        let term = context.view.leader(of: .metadata)?.term ?? context.termAtStart
-        firstTerm = context.deletedTerms.firstTerm(metadataTerm: term)
+        firstTerm = context.deletedTerms.firstTerm(metadataTerm: context.metadataTerm)
     }
 
     /// The replica that belongs on this server, or is still needed here.

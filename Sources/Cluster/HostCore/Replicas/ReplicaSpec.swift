@@ -48,6 +48,7 @@ package struct ReplicaSpec: Sendable, Equatable {
     package var initialTerm = Term.zero
     /// Ticks without work after which the group stops its clock; `nil` for never.
     package var quietTicks: Int?
+    private let hasPeers: Bool
     /// Whether the topic's durability applies even with other replicas, which only benchmarks want:
     /// a power cut may then lose acknowledged records.
     package var relaxesReplication = false
@@ -67,6 +68,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         self.content = content
         self.place = place
         // Without other replicas none depends on this one's clock, so it need not run.
+        self.hasPeers = hasPeers
         quietTicks = hasPeers ? 20 : 1
     }
 
@@ -179,6 +181,10 @@ package struct ReplicaSpec: Sendable, Equatable {
             throw Fault(error)
         }
         if isMarked || hasCopies { settings.log.isMended = true }
+        // The other servers derive the first terms of new partitions from that of the metadata log.
+        if group == .metadata, hasPeers {
+            settings.termMin = Term(DeletionCount(in: directory).termFloor)
+        }
         func open() throws(Fault) -> Replica {
             do throws(LogError) {
                 let replica = try Replica(

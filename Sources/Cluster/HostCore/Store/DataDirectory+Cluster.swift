@@ -8,7 +8,6 @@ package import Faults
 extension DataDirectory {
     static let membershipName = "cluster.id"
     private static let (promiseHead, lostHead) = ("cordwood-promise-1", "cordwood-lost-1")
-    private static let deletionsHead = "cordwood-deletions-1"
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
@@ -54,18 +53,6 @@ extension DataDirectory {
     /// Replaces `cluster.lost`.
     package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
         try write([Self.lostHead] + servers.sorted().map(String.init), to: "cluster.lost")
-    }
-
-    /// Reads `deletions`: the head, and the number of topics that a standalone server has deleted.
-    package func readDeletionCount() throws(Fault) -> UInt64? {
-        try file("deletions").read { lines in
-            lines.count == 2 && lines[0] == Self.deletionsHead ? UInt64(lines[1]) : nil
-        }
-    }
-
-    /// Replaces `deletions`.
-    package func write(deletionCount count: UInt64) throws(Fault) {
-        try write([Self.deletionsHead, "\(count)"], to: "deletions")
     }
 
     /// The feature level in `store.id`; 3 for all levels up to that one.

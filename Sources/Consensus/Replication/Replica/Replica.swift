@@ -143,6 +143,9 @@ public final class Replica {
         if start.hardState.term == .zero, log.lastIndex == .zero {
             start.hardState.term = settings.initialTerm
         }
+        if start.hardState.term < settings.termMin {
+            start.hardState = HardState(term: settings.termMin, vote: nil)
+        }
         start.startIndex = log.firstIndex.previous
         start.startTerm = log.startTerm
         start.lastIndex = log.lastIndex

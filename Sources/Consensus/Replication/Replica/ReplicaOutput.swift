@@ -70,6 +70,8 @@ public struct ReplicaSettings: Sendable {
     public var leadsFirst = false
     /// The term before the group's first election.
     public var initialTerm = Term.zero
+    /// The least term at a start; the owner never lowers it.
+    package var termMin = Term.zero
     /// When the log is synced.
     public var syncing = SyncPolicy.always
     /// Whether the page cache may have been lost since an unclean shutdown.
