@@ -163,8 +163,17 @@ final class GroupSteward {
         else { return }
         // A quiet group does not notice that a learner has caught up.
         node.perform(.wake, of: replica.group)
+        guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
         node.perform(
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
+    }
+
+    /// Whether a majority of some voters is in sync.
+    ///
+    /// Otherwise a change to them stops the group, for good if one of them needs a leader to be rebuilt.
+    private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
+        let inSync = leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id]
+        return 2 * voters.count(where: inSync.contains) > voters.count
     }
 
     // MARK: Syncing

@@ -46,6 +46,20 @@ struct ReplicaHostTests {
         #expect(settled(cluster, at: 1) == [])
     }
 
+    @Test("keeps its members while the wanted ones have no majority in sync")
+    func waitsForMajority() throws {
+        let cluster = try HostCluster()
+        cluster[3].perform(.refuse([1, 2]))
+        cluster.run(seconds: 3)
+        cluster.perform(.setGoal(GroupGoal(members: members([1, 3]), assignment: 2), of: group))
+        cluster.run(seconds: 5)
+        #expect(cluster.leaders == [1])
+        #expect(cluster.replica(1).raft.configuration == members([1, 2, 3]))
+        cluster[3].perform(.refuse([]))
+        cluster.run(seconds: 5)
+        #expect(cluster.replica(1).raft.configuration == members([1, 3]))
+    }
+
     @Test("changes no members by a goal that is not confirmed in the leader's term")
     func outdatedGoal() throws {
         let cluster = try HostCluster()
