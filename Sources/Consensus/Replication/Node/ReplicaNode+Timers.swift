@@ -78,6 +78,8 @@ extension ReplicaNode {
             } catch {
                 outputs.append(.event(replica, .housekeepingFailed(error)))
             }
+            // A quiet replica has no tick that would notice it.
+            if replica.log.failure != nil { call(replica) { $0.tellFailure(into: &$1) } }
         }
         // Also after a failed roll: retention is what makes room on a full disk.
         checkRetention()

@@ -65,7 +65,7 @@ struct Convergence {
             try checkReplicas(of: process)
             try expect(
                 !world.plan.repairs.damagesFiles || world.isHealed(process.machine),
-                "\(process.name) does not heal: \(process.shards.failures)"
+                "\(process.name) does not heal: \(world.flaws(of: process))"
             )
             let open = process.control.unanswered
             try expect(open.isEmpty, "\(process.name) does not reply to \(open)")

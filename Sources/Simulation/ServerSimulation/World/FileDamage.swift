@@ -161,14 +161,18 @@ struct FileDamage {
 extension World {
     /// Whether a machine's server runs with its place in the cluster, and all its logs are sound.
     func isHealed(_ machine: Machine) -> Bool {
-        guard let process = machine.process, process.isReady,
-            history.state.movingCount == 0, deadServers.isEmpty, process.shards.failures.isEmpty
-        else { return false }
-        let names = ["/data", "/data/partitions"].flatMap { (try? machine.disk.list($0)) ?? [] }
-        return !names.contains(where: DataDirectory.isAside)
-            && process.shards.replicas.allSatisfy { replica in
-                !replica.raft.hasFailed && !replica.raft.hasLostEntries
-                    && replica.damagedStores.isEmpty
+        guard let process = machine.process, process.isReady else { return false }
+        return history.state.movingCount == 0 && deadServers.isEmpty && flaws(of: process).isEmpty
+    }
+
+    /// Describes what is wrong with the logs of a server.
+    func flaws(of process: ServerProcess) -> [String] {
+        let disk = process.machine.disk
+        let names = ["/data", "/data/partitions"].flatMap { (try? disk.list($0)) ?? [] }
+        return process.shards.failures.map { "\($0)" } + names.filter(DataDirectory.isAside)
+            + process.shards.replicas.flatMap { replica in
+                let isStopped = replica.raft.hasFailed || replica.raft.hasLostEntries
+                return isStopped ? [replica.name] : replica.damagedStores
             }
     }
 }

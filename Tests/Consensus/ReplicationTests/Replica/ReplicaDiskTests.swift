@@ -21,6 +21,26 @@ struct ReplicaDiskTests {
         harness.events[number].contains { if case .diskFull = $0 { true } else { false } }
     }
 
+    @Test("a quiet follower whose log fails in a roll says so")
+    func failedRoll() throws {
+        let harness = NodeHarness(3)
+        harness.settings.quietTicks = 2
+        harness.logSettings.segmentAgeMax = 60_000
+        try harness.startAll()
+        let leader = try #require(harness.elect())
+        let follower = (leader + 1) % 3
+        harness.append("a", at: leader)
+        harness.run(ticks: 30)
+        try #require(harness.replica(follower)?.isQuiet == true)
+        harness.disks[follower].faults.write = .always
+        harness.turn(follower) {
+            $0.now.wall = Timestamp(milliseconds: $0.now.wall.rawValue + 120_000)
+        }
+        harness.keepHouse(follower)
+        #expect(harness.replica(follower)?.log.failure != nil)
+        #expect(hasFailed(harness, follower))
+    }
+
     @Test("a follower whose disk is full takes nothing, and catches up when there is room")
     func fullFollower() throws {
         let harness = NodeHarness(3)
