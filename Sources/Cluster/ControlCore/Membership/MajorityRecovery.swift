@@ -49,9 +49,11 @@ package final class MajorityRecovery {
 
     /// Gives servers up for good, and restores what is left on the others.
     package func recover(
-        without lost: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
+        without named: Set<UInt32>, then completion: @escaping Completion<ClusterLosses>
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
+        // After a restart the state may still have servers that an earlier recovery gave up.
+        let lost = named.union(peers.lost.intersection(context.view.others))
         let resumable: Completion<ClusterLosses> = { result in
             let hint =
                 "Repeat the command with the numbers of the servers; it goes on where it stopped."
@@ -99,7 +101,7 @@ package final class MajorityRecovery {
         let surveyed = step(of: completion) { [self] (remains: Remains) in
             let groups = context.state.topics.flatMap { topic in
                 topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
-            }
+            }.filter { !awaitsReplica($0, remains) }
             // An empty replica that takes the place of lost ones gets its vote only from here.
             let unopened = groups.count {
                 remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
@@ -117,6 +119,16 @@ package final class MajorityRecovery {
         } catch {
             completion(.failure(error))
         }
+    }
+
+    /// Whether a partition has lost no server, and only lacks a replica that is not open yet.
+    ///
+    /// A restoration would leave that replica out of the group, and no move would add it.
+    private func awaitsReplica(_ group: GroupID, _ remains: Remains) -> Bool {
+        guard let placement = context.state.placement(of: group), placement.isSettled else {
+            return false
+        }
+        return placement.replicas.count > remains[group]?.count ?? 0
     }
 
     // MARK: Remaining servers
