@@ -37,6 +37,19 @@ def test_a_standalone_server_is_advised_to_repair(binary, make_server):
     assert repaired.returncode == 0 and "warning" not in repaired.stderr
 
 
+def test_a_lost_first_segment_is_found_after_a_start_has_made_the_next(binary, make_server):
+    server = make_server()
+    CONFLUENT.write(server, "orders", [Record(None, b"marker")])
+    assert server.stop() == 0
+    next(path for path in server.data.rglob("*.store") if b"marker" in path.read_bytes()).unlink()
+    assert server.start().stop() == 0
+    assert debug(binary, "verify", server.data).returncode == 6
+    assert debug(binary, "repair", server.data, "--yes").returncode == 0
+    assert debug(binary, "verify", server.data).returncode == 0
+    CONFLUENT.write(server.start(), "orders", [Record(None, b"later")])
+    assert server.command("consume", "orders") == "later\n"
+
+
 def test_a_replica_is_advised_to_restart_and_a_repair_warns(binary, tmp_path):
     cluster = Cluster(binary, tmp_path)
     try:

@@ -115,7 +115,10 @@ struct LogRecovery {
         report.damages = survey.damages
         if case .checkpoint(let found) = survey.checkpoint { checkpoint = found }
         report.checkpointWasLost = checkpoint == nil
-        if let first = survey.stores.first?.header {
+        if let checkpoint, survey.stores.first?.header.baseOffset ?? .zero > checkpoint.segment {
+            // As at a start, the verdict decides on the records before the first store.
+            (expectedIndex, expectedOffset) = (checkpoint.nextIndex, checkpoint.nextOffset)
+        } else if let first = survey.stores.first?.header {
             expectedIndex = first.baseIndex
             expectedOffset = first.baseOffset
         } else if let checkpoint {
