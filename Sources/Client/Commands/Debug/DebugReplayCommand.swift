@@ -14,7 +14,8 @@ struct DebugReplayCommand: Verb {
             "cordwood debug replay /var/lib/cordwood", "cordwood debug replay ./.cordwood-dev",
             """
             A server does this when it starts. Use the command before you copy a partition's folder \
-            or start an earlier release. Exits with status 6 if acknowledged records are damaged.
+            or start an earlier release. Exits with status 6 if records of the write-ahead log are \
+            lost; cordwood debug verify checks the segments.
             """))
 
     @Argument(help: "A data directory.", completion: .directory)
