@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
-internal import Disk
 internal import Faults
 internal import HostCore
 internal import RaftCore
@@ -22,8 +21,6 @@ final class Controller {
         var defaultsDue = Int64.min
     }
 
-    /// The most topics in one confirmation of deletions.
-    private static let confirmationsMax = 10_000
     /// Milliseconds between two comparisons of the servers' topic defaults.
     private static let defaultsInterval: Int64 = 5000
 
@@ -32,6 +29,7 @@ final class Controller {
     private let metadata: MetadataLog
     private let peers: PeerDirectory
     private let defaults: DefaultsChanges
+    private let deletions: DeletionConfirmer
     private var tenure = Tenure()
     private var goal: GroupGoal?
     private var isKeepingUp = false
@@ -47,6 +45,7 @@ final class Controller {
         self.metadata = metadata
         self.peers = peers
         self.defaults = defaults
+        deletions = DeletionConfirmer(context, metadata)
     }
 
     /// Records that groups have the members of their assignments; their reports recur until then.
@@ -88,32 +87,13 @@ final class Controller {
         guard !isKeepingUp else { return }
         isKeepingUp = true
         proposals.offer { [self] state throws(Fault) in
-            try confirmDeletions(in: state) + (metadata.isControlling ? control(state) : [])
+            try deletions.confirm(in: state) + (metadata.isControlling ? control(state) : [])
         } then: { [self] result in
             isKeepingUp = false
             // The next round tries again, and the loss of a controller is named elsewhere.
             guard case .failure(let fault) = result else { return compact() }
             context.log(.debug, "the upkeep of the cluster waits", ["reason": "\(fault)"])
         }
-    }
-
-    /// Confirms that this server has no files of deleted topics any more, so that the state can forget
-    /// them.
-    private func confirmDeletions(in state: ClusterState) throws(Fault) -> [ClusterEvent] {
-        // Format version 1 has no such event, and no snapshots either.
-        guard context.settings.layout.hasPeers || metadata.wantsSnapshot else { return [] }
-        let waiting = state.deletions.filter { $0.unconfirmed.contains(context.own) }
-        guard !waiting.isEmpty else { return [] }
-        let present = Set(try context.directory.partitions().known.map(\.topic))
-        let gone = waiting.map(\.id).filter { !present.contains($0) }.prefix(Self.confirmationsMax)
-        guard !gone.isEmpty else { return [] }
-        do throws(FileError) {
-            // Otherwise a power cut could bring back folders of topics that nobody knows.
-            try context.directory.syncPartitions()
-        } catch {
-            throw Fault(error)
-        }
-        return [.server(.filesAreGone(context.own, of: Array(gone)))]
     }
 
     // MARK: As the controller

@@ -63,6 +63,8 @@ package enum HostRequest: Sendable {
     case flush
     case listReplicas
     case listLeaderships
+    /// Tell the ``HostResponse/durableEventsEnd``.
+    case findDurableEvents
     /// Make replicas the only voters of their groups.
     case restore([GroupRestoration])
     /// Begin to transfer the leadership of a group that is led here.
@@ -79,6 +81,8 @@ package struct HostResponse: Sendable {
     package var failures: [ServerReport.Failure] = []
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
+    /// An offset of the metadata log up to which a start after a crash applies all events.
+    package var durableEventsEnd = Offset.zero
 
     package init() {}
 
@@ -87,6 +91,7 @@ package struct HostResponse: Sendable {
         leaderships += other.leaderships
         failures += other.failures
         transfers += other.transfers
+        durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)
     }
 }
 

@@ -134,6 +134,12 @@ package final class ReplicaHost {
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map(ServerReport.Leadership.init)
             response.failures = repairs.failures
+        case .findDurableEvents:
+            response.durableEventsEnd =
+                node.commons.journal.with { journal in
+                    journal.syncedCount >= journal.count
+                        ? journal.record(of: .metadata)?.durable.end : nil
+                } ?? .zero
         case .restore(let orders):
             // Go on after a failure, and report the first one.
             if let failure = orders.compactMap(restore).first { throw failure }

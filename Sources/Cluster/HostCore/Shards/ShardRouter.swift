@@ -51,6 +51,7 @@ package struct ShardRouter: Sendable {
     package func split(_ request: HostRequest) -> [(shard: Int, request: HostRequest)] {
         switch request {
         case .transfer(let group, _): [(shard(of: group), request)]
+        case .findDurableEvents: [(shard(of: .metadata), request)]
         case .restore(let orders):
             (0..<count).map { owner in
                 (owner, .restore(orders.filter { shard(of: $0.group) == owner }))
