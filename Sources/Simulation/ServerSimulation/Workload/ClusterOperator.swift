@@ -147,7 +147,8 @@ final class ClusterOperator {
 
     /// Loses any servers but one, with what only they had.
     func loseServers(_ random: inout SplitMix64) {
-        guard isWhole else { return }
+        // A last server has no other clock to tell that its own is wrong.
+        guard isWhole, world.areClocksRight else { return }
         let order = world.running.shuffled(using: &random)
         let count = random.pick(1...(order.count - 1))
         let victims = order.prefix(count)

@@ -75,8 +75,8 @@ struct Chaos {
     /// Sets one clock hours wrong; the others have to outvote it.
     private mutating func jumpClock(of machine: Machine) {
         let isOutvoted =
-            world.history.state.servers.count >= 3
-            && world.machines.allSatisfy { abs($0.skew) <= world.plan.skewMax }
+            world.history.state.servers.count >= 3 && world.areClocksRight
+            && !world.machines.contains(where: \.isLost)
         guard isOutvoted else { return }
         let jump: Int64 = random.pick([-7_200_000, 7_200_000])
         machine.skew += jump

@@ -68,6 +68,9 @@ final class World {
         machine.isStandalone = machine.index == 0 && plan.isStandalone
     }
 
+    /// Whether no clock has jumped.
+    var areClocksRight: Bool { machines.allSatisfy { abs($0.skew) <= plan.skewMax } }
+
     /// The servers that clients can reach.
     var running: [ServerProcess] { machines.compactMap { $0.isLost ? nil : $0.process } }
 
