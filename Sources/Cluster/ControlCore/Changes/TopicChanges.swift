@@ -191,6 +191,8 @@ package final class TopicChanges {
 
     /// A failure does not stop the deletion, which may be the way to get room on the disk.
     private func countDeletion() {
+        // The deletion will be refused, and the path may lead into another directory by now.
+        guard context.failure == nil else { return }
         do throws(Fault) {
             let term = context.metadataTerm
             try context.deletedTerms.countDeletion(metadataTerm: term)
