@@ -66,6 +66,12 @@ class Wire:
     def ask(self, request, trailing=b""):
         return self.receive(request, self.send(request, trailing))
 
+    def unregister(self, broker):
+        """The error code of UnregisterBroker, for which kafka-python has no schema."""
+        body = struct.pack(">hhihbib", 64, 0, next(self.numbers), -1, 0, broker, 0)
+        self.send_bytes(struct.pack(">i", len(body)) + body)
+        return struct.unpack_from(">ibih", self.receive_bytes())[3]
+
     def is_closed(self, within=SECONDS):
         """Whether the server closes the connection without a further answer."""
         self.socket.settimeout(within)

@@ -204,7 +204,7 @@ def test_a_message_over_the_limit_of_the_server_is_refused(client, shared, topic
 
 def test_a_message_over_the_limit_ends_a_stream_and_not_the_connection(client, topic):
     def requests():
-        for size in (10, 1_000, 8 << 20, 10):
+        for size in (10, 1_000, 20 << 20, 10):
             yield logs.ProduceStreamRequest(
                 partition=place(topic), records=[records.Record(value=b"x" * size)])
 

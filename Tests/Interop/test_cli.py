@@ -277,7 +277,7 @@ def test_produce_reports_progress_only_on_a_terminal(cordwood, topic, tmp_path):
 
 
 def test_a_topics_limit_beyond_the_servers_names_the_setting_to_raise(cordwood, topic):
-    result = cordwood("topic", "config", topic, "--set", "max.message.bytes=8MiB", status=None)
+    result = cordwood("topic", "config", topic, "--set", "max.message.bytes=32MiB", status=None)
     assert result.returncode != 0 and b"limits.record" in result.stderr
 
 

@@ -147,6 +147,13 @@ def reassign(version, topic):
                 replicas=None)])])
 
 
+def log_dirs(version, topic):
+    kind = admin.AlterReplicaLogDirsRequest
+    return kind(version=version, dirs=[
+        row(kind, "AlterReplicaLogDir", path="/elsewhere", topics=[
+            row(kind, "AlterReplicaLogDir.AlterReplicaLogDirTopic", name=topic, partitions=[0])])])
+
+
 def quorum(version, topic):
     kind = admin.DescribeQuorumRequest
     return kind(version=version, topics=[
@@ -212,6 +219,7 @@ REQUESTS = {
     31: (delete_acls, (54,)),
     32: (describe_configs, ()),
     33: (alter_configs, ()),
+    34: (log_dirs, (57,)),
     35: (lambda version, topic: admin.DescribeLogDirsRequest(version=version, topics=None), ()),
     36: (lambda version, topic: sasl.SaslAuthenticateRequest(version=version, auth_bytes=b""),
          (34,)),
@@ -234,7 +242,10 @@ REQUESTS = {
         version=version, deletions=[], upsertions=[]), ()),
     55: (quorum, ()),
     60: (lambda version, topic: admin.DescribeClusterRequest(
-        version=version, include_cluster_authorized_operations=True, endpoint_type=1), ()),
+        version=version, include_cluster_authorized_operations=True, endpoint_type=1,
+        include_fenced_brokers=True), ()),
+    74: (lambda version, topic: admin.ListConfigResourcesRequest(
+        version=version, resource_types=[]), ()),
     75: (topic_partitions, ()),
 }
 
@@ -289,7 +300,8 @@ def test_each_version_is_served(server, wire, make_topic, key):
 
 
 def test_each_key_that_is_advertised_was_tried(wire):
-    assert {row.api_key for row in wire.ask(api_versions()).api_keys} == set(REQUESTS)
+    assert wire.unregister(77) == 102
+    assert {row.api_key for row in wire.ask(api_versions()).api_keys} == {*REQUESTS, 64}
 
 
 @pytest.mark.parametrize("version", range(3, 12))

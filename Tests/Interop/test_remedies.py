@@ -128,13 +128,13 @@ def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):
     model.write_text(MODEL)
     policy.write_text(BOOK)
     other.write_text("p, root, *, consume\n")
-    first = site.make({"node.rack": "a", "limits.record": "8Mi", "auth.casbin.model": model,
+    first = site.make({"node.rack": "a", "limits.record": "32Mi", "auth.casbin.model": model,
                        "auth.casbin.policy": policy}).start()
     second = site.make({
         "listen.grpc.advertise": first.address, "listen.kafka.address": "none",
         "cluster.replace_after": "1h", "topics.default.partitions": 2,
         "auth.casbin.model": model, "auth.casbin.policy": other}).start()
-    site.succeed("topic", "create", "large", "--set", "max.message.bytes=8Mi")
+    site.succeed("topic", "create", "large", "--set", "max.message.bytes=32Mi")
     rules = "Copy the files of auth.casbin.model and auth.casbin.policy to all servers"
     site.expect(
         rules,
@@ -142,7 +142,7 @@ def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):
         "Set listen.kafka.address, or listen.kafka.advertise, to an address that clients reach.",
         "Set node.rack on all servers, or on none.",
         "Give cluster.replace_after the same value on all servers.",
-        "Raise limits.record to 8MiB",
+        "Raise limits.record to 32MiB",
         "Change topics.default.* in its configuration")
 
     # This remedy promises to need no restart.
@@ -151,7 +151,7 @@ def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):
         printed(status, [rules, "Set node.rack"]) == ["Set node.rack"]), "equal rules")
 
     restart(second, {
-        "listen.grpc.advertise": second.address, "node.rack": "b", "limits.record": "8MiB",
+        "listen.grpc.advertise": second.address, "node.rack": "b", "limits.record": "32MiB",
         "listen.kafka.address": new_addresses()["listen.kafka.address"],
         "cluster.replace_after": None, "topics.default.partitions": None})
     site.wait_until_solved(servers=2)
@@ -159,10 +159,10 @@ def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):
 
 @soak_only
 def test_topic_settings_are_adapted_to_the_servers(site):
-    first = site.make({"limits.record": "8Mi"}).start()
+    first = site.make({"limits.record": "32Mi"}).start()
     site.make({"topics.default.partitions": 2}).start()
     restart(first, {"topics.default.partitions": 2})
-    site.succeed("topic", "create", "large", "--set", "max.message.bytes=8Mi")
+    site.succeed("topic", "create", "large", "--set", "max.message.bytes=32Mi")
     site.expect("or lower max.message.bytes.", "cordwood topic defaults --set NAME=VALUE")
     site.succeed("topic", "config", "large", "--set", "max.message.bytes=4Mi")
     site.succeed("topic", "defaults", "--set", "partitions=2")

@@ -255,7 +255,7 @@ def test_status_names_settings_that_do_not_work_together(binary, pair, tmp_path)
     path = write(tmp_path / "second.yaml", "kafka.auto_create_topics: false\n")
     for server in pair.servers.values():
         server.settings["listen.kafka.advertise"] = "127.0.0.1:9092"
-    pair.servers[1].settings |= {"node.rack": "a", "limits.record": "8Mi"}
+    pair.servers[1].settings |= {"node.rack": "a", "limits.record": "32Mi"}
     pair.servers[2].settings |= {"config": path, "auth.admins": "password:ops"}
     first, second = start(pair)
     created = run(
@@ -264,7 +264,7 @@ def test_status_names_settings_that_do_not_work_together(binary, pair, tmp_path)
         "create",
         "large",
         "--set",
-        "max.message.bytes=8Mi",
+        "max.message.bytes=32Mi",
         "--server",
         first.address,
     )
@@ -273,7 +273,7 @@ def test_status_names_settings_that_do_not_work_together(binary, pair, tmp_path)
     beginnings = [
         "auth.admins differs",
         "kafka.auto_create_topics differs",
-        "limits.record is 4MiB on server 2",
+        "limits.record is 16MiB on server 2",
         "node.rack is not set on server 2",
         "servers 1 and 2 advertise the same Kafka address",
     ]

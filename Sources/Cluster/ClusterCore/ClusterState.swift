@@ -20,6 +20,8 @@ public struct ClusterState: Sendable, Equatable {
     public internal(set) var topics: [Topic] = []
     /// The cluster's ``TopicDefaults/entries``; empty until they are recorded.
     public internal(set) var topicDefaults: [TopicOverride] = []
+    /// The throttles that are set, sorted by server and kind.
+    public internal(set) var throttles: [Throttle] = []
     /// Deleted topics of which servers may still have files, ascending by id.
     public internal(set) var deletions: [Deletion] = []
     /// The ``Topic/initialTerm`` of new topics, which is above the terms of deleted ones.

@@ -15,6 +15,9 @@ public struct TopicSettings: Sendable, Equatable {
         /// The records are in the page cache; the operating system decides when to write them.
         case os
 
+        /// The longest interval, in milliseconds.
+        static let intervalMax: Int64 = 3_600_000
+
         /// Converts the plain form, such as `interval(1000)`.
         init?(plain text: String) {
             switch text {
@@ -75,6 +78,13 @@ public struct TopicSettings: Sendable, Equatable {
     /// server refuses topics whose majority is smaller.
     public var insyncReplicasMin: Int = 1
 
+    /// `flush.messages`.
+    var flushRecords = Int64.max
+    /// `flush.ms`.
+    var flushMilliseconds = Int64.max
+    /// The values of settings without an effect that differ from their defaults.
+    var ignored: [String: String] = [:]
+
     /// `replicas`.
     ///
     /// Kafka's clients see it as the replication factor, so it is not among the ``names``.
@@ -87,11 +97,9 @@ public struct TopicSettings: Sendable, Equatable {
     public static let names = TopicSettingDefinition.all.filter { $0.role == .configurable }
         .map(\.name)
 
-    /// Settings of Kafka's that have one fixed value for every topic, sorted by name.
+    /// The other settings of Kafka's with their defaults, which are fixed, sorted by name.
     ///
-    /// Requests may state them with that value, so that topic definitions for Kafka need no
-    /// changes, and tools may write out all settings. Any other value is refused, except for
-    /// ``insyncReplicasMin``.
+    /// Requests may state them, so that topic definitions for Kafka need no changes.
     public static let facts = TopicSettingDefinition.all.filter { $0.role == .compatibility }
         .map { TopicOverride(name: $0.name, value: $0.defaultValue) }
 
@@ -110,5 +118,17 @@ public struct TopicSettings: Sendable, Equatable {
                 hint: "use one of: " + Self.names.joined(separator: ", "))
         }
         definition.field.write(try definition.plain(value), &self)
+    }
+
+    /// The weakest durability that keeps the promises of `durability`, `flush.messages` and `flush.ms`.
+    var flushingDurability: Durability {
+        guard flushRecords == .max, flushMilliseconds > 0 else { return .fsync }
+        guard flushMilliseconds < .max else { return durability }
+        let longest = Int(min(flushMilliseconds, Durability.intervalMax))
+        return switch durability {
+        case .fsync: .fsync
+        case .interval(let milliseconds): .interval(milliseconds: min(milliseconds, longest))
+        case .os: .interval(milliseconds: longest)
+        }
     }
 }

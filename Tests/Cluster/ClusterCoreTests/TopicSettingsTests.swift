@@ -26,8 +26,8 @@ struct TopicSettingsTests {
             ("cleanup.policy", "compact,delete", "compaction is not supported yet"),
             ("compression.type", "brotli", "producer, uncompressed, gzip, snappy, lz4, zstd"),
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
-            ("preallocate", "true", "one way"),
-            ("flush.messages", "1", "durability"),
+            ("remote.storage.enable", "true", "own disk"),
+            ("message.timestamp.before.max.ms", "1", "any timestamp"),
             ("min.insync.replicas", "5", "1 to 4"),
             ("unclean.leader.election.enable", "true", "a majority of the replicas"),
         ])

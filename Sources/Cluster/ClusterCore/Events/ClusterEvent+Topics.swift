@@ -27,7 +27,8 @@ extension TopicChange {
     fileprivate var topic: TopicID? {
         switch self {
         case .create(let id, _, _, _), .addPartitions(let id, _, _), .place(let id, _, _, _),
-            .settle(let id, _, _), .configure(let id, _, _), .delete(let id, _):
+            .settle(let id, _, _), .configure(let id, _, _), .delete(let id, _),
+            .reassign(let id, _, _, _):
             id
         case .setDefaults: nil
         }

@@ -16,6 +16,7 @@ internal import Bytes
 ///  22  files are gone: u32 server, list of topic ids
 ///  23  raise the feature level: u16 level
 ///  24  give up: list of u32 servers
+///  25  set throttles: list of throttles, see Throttle
 /// ```
 public enum ServerChange: Sendable, Equatable {
     /// Founds the cluster, which gets the id of this store, with the store's server as number 1.
@@ -39,8 +40,10 @@ public enum ServerChange: Sendable, Equatable {
     case raiseFeatureLevel(to: UInt16)
     /// Removes servers that are lost for good, with all their replicas; unknown ones are ignored.
     case giveUp([UInt32])
+    /// Sets or removes some throttles and keeps the others; needs ``ClusterState/settingsLevel``.
+    case setThrottles([Throttle])
 
-    static let kinds: ClosedRange<UInt8> = 16...24
+    static let kinds: ClosedRange<UInt8> = 16...25
 
     func append(to bytes: inout [UInt8]) {
         switch self {
@@ -78,6 +81,9 @@ public enum ServerChange: Sendable, Equatable {
         case .giveUp(let servers):
             bytes.append(24)
             bytes.appendList(servers) { $1.appendBigEndian($0) }
+        case .setThrottles(let throttles):
+            bytes.append(25)
+            bytes.appendList(throttles) { $0.append(to: &$1) }
         }
     }
 
@@ -101,6 +107,7 @@ public enum ServerChange: Sendable, Equatable {
                 })
         case 23: self = .raiseFeatureLevel(to: try reader.integer())
         case 24: self = .giveUp(try reader.servers())
+        case 25: self = .setThrottles(try reader.throttles())
         default: throw ByteReader.Malformed()
         }
     }

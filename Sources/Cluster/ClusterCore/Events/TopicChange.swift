@@ -13,6 +13,7 @@ internal import Bytes
 ///  36  configure: topic id, settings to set, u32 count and as many names to reset
 ///  37  set the defaults: settings
 ///  38  delete: topic id, u64 highest term of its partitions
+///  39  reassign: as 34
 ///
 /// replica set: list of u32 voters, list of u32 learners
 /// ```
@@ -37,8 +38,11 @@ public enum TopicChange: Sendable, Equatable {
     /// Deletes a topic and raises ``ClusterState/termFloor`` above `lastTerm`, the highest term of
     /// its partitions that the asker knows; needs ``ClusterState/epochLevel``.
     case delete(id: TopicID, lastTerm: UInt64)
+    /// Like ``place(id:partition:assignment:_:)``, and the partition keeps the new number of voters
+    /// until the topic's setting `replicas` is changed; needs ``ClusterState/settingsLevel``.
+    case reassign(id: TopicID, partition: UInt32, assignment: UInt32, ReplicaSet)
 
-    static let kinds: ClosedRange<UInt8> = 32...38
+    static let kinds: ClosedRange<UInt8> = 32...39
 
     func append(to bytes: inout [UInt8]) {
         switch self {
@@ -53,8 +57,9 @@ public enum TopicChange: Sendable, Equatable {
             bytes.appendID(id)
             bytes.appendBigEndian(first)
             bytes.appendList(partitions) { $0.append(to: &$1) }
-        case .place(let id, let partition, let assignment, let replicas):
-            bytes.append(34)
+        case .place(let id, let partition, let assignment, let replicas),
+            .reassign(let id, let partition, let assignment, let replicas):
+            if case .place = self { bytes.append(34) } else { bytes.append(39) }
             bytes.appendID(id)
             bytes.appendBigEndian(partition)
             bytes.appendBigEndian(assignment)
@@ -105,6 +110,10 @@ public enum TopicChange: Sendable, Equatable {
                 })
         case 37: self = .setDefaults(try reader.settings())
         case 38: self = .delete(id: try reader.topicID(), lastTerm: try reader.integer())
+        case 39:
+            self = .reassign(
+                id: try reader.topicID(), partition: try reader.integer(),
+                assignment: try reader.integer(), try ReplicaSet(&reader))
         default: throw ByteReader.Malformed()
         }
     }

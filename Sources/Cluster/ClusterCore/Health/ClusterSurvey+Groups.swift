@@ -220,8 +220,9 @@ extension ClusterSurvey {
         func names(where isWanted: (ReplicaCount, _ voters: Int) -> Bool) -> [String] {
             cluster.topics.flatMap { topic in
                 topic.placements.indices.filter { number in
-                    let voters = topic.placements[number].wanted.voters.count
-                    return voters < 3 && isWanted(topic.replicaCount, voters)
+                    let placement = topic.placements[number]
+                    let voters = placement.wanted.voters.count
+                    return voters < 3 && isWanted(topic.replicaCount(of: placement), voters)
                 }
                 .map { "\(topic.name)-\($0)" }
             }

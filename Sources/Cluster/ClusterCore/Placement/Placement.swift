@@ -44,6 +44,8 @@ public struct Placement: Sendable, Equatable {
     public internal(set) var settled: UInt32
     /// The members with which the group began; `nil` while no assignment has changed them.
     var origin: ReplicaSet?
+    /// The number of voters that an operator has chosen for this partition alone; `nil` for the topic's.
+    var voterCount: Int?
 
     /// The first placement of a partition.
     public init(_ wanted: ReplicaSet) {
@@ -85,8 +87,13 @@ public struct Placement: Sendable, Equatable {
     }
 
     /// The servers of wanted replicas that the group may not have yet.
-    var arriving: [UInt32] {
+    package var arriving: [UInt32] {
         replicas.filter { $0.role != .leaving && $0.assignment > settled }.map(\.server)
+    }
+
+    /// The servers that had the replicas before the changes that are not settled yet.
+    package var settledServers: [UInt32] {
+        replicas.filter { $0.assignment <= settled }.map(\.server)
     }
 
     /// The servers of replicas that are no longer wanted.
@@ -104,6 +111,7 @@ public struct Placement: Sendable, Equatable {
         changed.assignment = next
         changed.settled = settled
         changed.origin = first
+        changed.voterCount = voterCount
         for place in changed.replicas.indices {
             let present = replicas.first { $0.server == changed.replicas[place].server }
             changed.replicas[place].assignment = present?.assignment ?? next

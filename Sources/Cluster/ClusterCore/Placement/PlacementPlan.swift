@@ -13,8 +13,8 @@
 ///
 /// A partition keeps each replica that may stay where it is, so a new server gets replicas of old
 /// partitions only where some are missing, or for the ``RackSpread``. The number of voters falls
-/// only if too few servers are left, or if the topic's setting `replicas` says so. The groups
-/// follow, see ``MemberPlan``.
+/// only if too few servers are left, or if the topic's setting `replicas` or a reassignment says
+/// so. The groups follow, see ``MemberPlan``.
 public struct PlacementPlan {
     /// The most partitions whose groups change their members at one time.
     public static let movesMax = 50
@@ -165,7 +165,7 @@ public struct PlacementPlan {
     private func roles(
         of placement: Placement, in topic: ClusterState.Topic
     ) -> (voters: Int, learners: Int) {
-        let count = topic.replicaCount
+        let count = topic.replicaCount(of: placement)
         let voters = placement.wanted.voters
         guard topic.id == .groupLog, count == .auto else {
             return count.roles(servers: loads.count, usable: usable, voters: voters.count)

@@ -51,7 +51,29 @@ extension ClusterState.Topic {
     /// The name of the setting that fixes the number of replicas.
     public static let replicasSetting = "replicas"
 
-    /// The number of replicas that the topic's partitions should have.
+    /// The number of replicas that a partition should have: its own, or else the topic's.
+    public func replicaCount(of placement: Placement) -> ReplicaCount {
+        placement.voterCount.map { .fixed($0) } ?? replicaCount
+    }
+
+    /// Records the present number of voters as the one that a partition should have.
+    ///
+    /// Once all partitions have the same number, it becomes the topic's setting.
+    mutating func fixVoterCount(ofPartition number: Int) {
+        let count = placements[number].wanted.voters.count
+        placements[number].voterCount = replicaCount == .fixed(count) ? nil : count
+        guard placements.allSatisfy({ replicaCount(of: $0) == .fixed(count) }) else { return }
+        overrides = overrides.merged(
+            set: [TopicOverride(name: Self.replicasSetting, value: "\(count)")])
+        forgetVoterCounts()
+    }
+
+    /// Lets all partitions follow the topic's setting again.
+    package mutating func forgetVoterCounts() {
+        for number in placements.indices { placements[number].voterCount = nil }
+    }
+
+    /// The number of replicas that the topic's partitions should have, unless they have their own.
     public var replicaCount: ReplicaCount {
         let value = overrides.first { $0.name == Self.replicasSetting }?.value
         return value.flatMap { Int($0) }.map { .fixed($0) } ?? .auto

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Faults
+package import Faults
 
 /// The servers on which the replicas of a partition are wanted.
 public struct ReplicaSet: Sendable, Equatable {
@@ -22,7 +22,7 @@ public struct ReplicaSet: Sendable, Equatable {
     public var servers: [UInt32] { voters + learners }
 
     /// Throws unless there is a voter, at most ``countMax`` replicas, and each on its own server.
-    func check() throws(Fault) {
+    package func check() throws(Fault) {
         guard !voters.isEmpty, servers.count <= Self.countMax else {
             throw Fault(
                 .invalidArgument,

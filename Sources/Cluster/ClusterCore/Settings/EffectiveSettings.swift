@@ -24,6 +24,7 @@ public struct EffectiveSettings: Sendable, Equatable {
                 if override.name == "durability" { values.durability = .fsync }
             }
         }
+        values.durability = values.flushingDurability
         if !unsupported.isEmpty { suspendRetention() }
     }
 

@@ -19,7 +19,8 @@ public struct TopicSettingDefinition: Sendable {
     public enum Role: Sendable {
         /// The setting has an effect, and a default that operators can change.
         case configurable
-        /// The setting is accepted so that topic definitions for Kafka need no changes.
+        /// The setting is accepted so that topic definitions for Kafka need no changes; its default
+        /// is Kafka's. See ``TopicSettingDefinition/hasEffect``.
         case compatibility
         /// The setting decides on replicas; Kafka's clients do not see it as a configuration.
         case placement
@@ -43,17 +44,24 @@ public struct TopicSettingDefinition: Sendable {
     public let kafkaType: KafkaType
     /// The name of Kafka's broker configuration that holds the default.
     public let brokerName: String
-    /// The feature level from which all servers of a cluster support the setting.
+    /// The feature level from which all servers of a cluster support all values of the setting.
     public let featureLevel: UInt16
+    /// Whether a value can change what the server does.
+    public let hasEffect: Bool
+    /// Whether Kafka 4 knows the setting, so that tools can copy it to a topic there.
+    public let isInKafka: Bool
     /// The setting's meaning, in full sentences.
     public let description: String
     let values: TopicSettingValues
+    /// The values that need no feature level; `nil` for none.
+    let earlierValues: TopicSettingValues?
     let field: Field
 
     init(
         _ name: String, _ values: TopicSettingValues, _ field: Field, role: Role = .configurable,
         kafka kafkaType: KafkaType, brokerName: String? = nil, featureLevel: UInt16 = 0,
-        _ description: String
+        earlier earlierValues: TopicSettingValues? = nil, hasEffect: Bool = true,
+        isInKafka: Bool = true, _ description: String
     ) {
         self.name = name
         self.values = values
@@ -62,6 +70,9 @@ public struct TopicSettingDefinition: Sendable {
         self.kafkaType = kafkaType
         self.brokerName = brokerName ?? name
         self.featureLevel = featureLevel
+        self.earlierValues = earlierValues
+        self.hasEffect = hasEffect
+        self.isInKafka = isInKafka
         self.description = description
     }
 
@@ -69,7 +80,22 @@ public struct TopicSettingDefinition: Sendable {
     public static func named(_ name: String) -> Self? { byName[name] }
 
     /// The valid values for people, such as `size, 1MiB to 2GiB`.
-    public var range: String { values.text }
+    public var range: String { values.range }
+
+    /// The values that need no feature level, for people; `nil` if all need one.
+    public var earlierRange: String? { featureLevel == 0 ? range : earlierValues?.range }
+
+    /// Whether all accepted values stand for the server's only behaviour.
+    public var isFixed: Bool { if case .fixed = values { true } else { false } }
+
+    /// The feature level from which all servers of a cluster support a value.
+    ///
+    /// An invalid value needs none: it is refused where it is set.
+    public func featureLevel(of value: String) -> UInt16 {
+        // The reason is of no use here.
+        guard let plain = try? plain(value) else { return 0 }
+        return earlierValues?.plain(plain) == nil ? featureLevel : 0
+    }
 
     /// The built-in default in its plain form.
     public var defaultValue: String { field.read(TopicSettings()) }
@@ -83,7 +109,9 @@ public struct TopicSettingDefinition: Sendable {
     ///
     /// - Throws: ``Faults/ErrorCode/invalidSetting``.
     public static func check(_ overrides: [TopicOverride], featureLevel: UInt16) throws(Fault) {
-        for override in overrides { try named(override.name)?.check(featureLevel: featureLevel) }
+        for override in overrides {
+            try named(override.name)?.check(override.value, featureLevel: featureLevel)
+        }
     }
 
     /// The overrides with their values in the plain form, which servers of every release parse.
@@ -97,11 +125,12 @@ public struct TopicSettingDefinition: Sendable {
         }
     }
 
-    func check(featureLevel level: UInt16) throws(Fault) {
-        guard featureLevel > level else { return }
+    func check(_ value: String, featureLevel level: UInt16) throws(Fault) {
+        guard featureLevel(of: value) > level else { return }
+        let subject = earlierValues == nil ? name : "\(name) \(TopicName.quoted(value))"
         throw Fault(
             .invalidSetting,
-            "\(name) needs feature level \(featureLevel), and the cluster has \(level)",
+            "\(subject) needs feature level \(featureLevel), and the cluster has \(level)",
             hint: "Upgrade all servers, and raise cluster.feature_level_max where it is set.")
     }
 

@@ -3,12 +3,12 @@
 /// The table of all topic settings.
 ///
 /// A new setting is a row here, and the property of ``TopicSettings`` that its use reads. The
-/// property's initial value is the default. A setting that older releases do not know needs a new
-/// feature level.
+/// property's initial value is the default. A setting or a value that older releases do not know
+/// needs a new feature level; `earlier` names the values that they do know.
 enum TopicSettingTable {
     private typealias Row = TopicSettingDefinition
 
-    static var rows: [TopicSettingDefinition] { effective + compatible }
+    static var rows: [TopicSettingDefinition] { effective + guarantees + ignored + constants }
 
     private static let effective: [Row] = [
         Row(
@@ -19,8 +19,9 @@ enum TopicSettingTable {
             other makes the server recompress batches, which costs CPU time.
             """),
         Row(
-            "durability", .durability(1...3_600_000),
+            "durability", .durability(1...TopicSettings.Durability.intervalMax),
             .init(\.durability, text: { $0.text }, value: { .init(plain: $0) }), kafka: .string,
+            isInKafka: false,
             """
             When a record is acknowledged. fsync: once it is on disk, so it survives a power loss. \
             interval: at once, and it is synced within that time. os: at once, and the operating \
@@ -59,37 +60,85 @@ enum TopicSettingTable {
             brokerName: "log.segment.bytes",
             "Size at which a new segment begins. Retention deletes whole segments."),
         Row(
-            "segment.ms", .duration(1000...Int64.max), .number(\.segmentMilliseconds), kafka: .long,
-            brokerName: "log.roll.ms",
+            "segment.ms", .duration(1...Int64.max), .number(\.segmentMilliseconds), kafka: .long,
+            brokerName: "log.roll.ms", featureLevel: ClusterState.settingsLevel,
+            earlier: .duration(1000...Int64.max),
             "Age at which a new segment begins, however small the current one is."),
     ]
 
-    private static let compatible: [Row] = [
+    private static let guarantees: [Row] = [
+        Row(
+            "flush.messages", .count(1...Int64.max), .number(\.flushRecords), role: .compatibility,
+            kafka: .long, brokerName: "log.flush.interval.messages",
+            featureLevel: ClusterState.settingsLevel, earlier: .words([endless]),
+            """
+            The number of records after which a partition is synced at the latest. Any value but the \
+            default makes the topic's durability fsync.
+            """),
+        Row(
+            "flush.ms", .duration(0...Int64.max), .number(\.flushMilliseconds),
+            role: .compatibility, kafka: .long, brokerName: "log.flush.interval.ms",
+            featureLevel: ClusterState.settingsLevel, earlier: .words([endless]),
+            """
+            The time after which a record is synced at the latest. A durability that would sync later \
+            becomes this interval, or fsync with 0.
+            """),
         Row(
             "min.insync.replicas", .count(1...4), .number(\.insyncReplicasMin),
             role: .compatibility, kafka: .int,
-            "Acknowledged records are on a majority of the replicas; a larger value is refused."),
+            """
+            The fewest replicas that an acknowledged record must be on. It is always on a majority, \
+            which Kafka's clients read as the value. A larger value is refused.
+            """),
+    ]
+
+    /// Settings that only tune Kafka's internals, with Kafka's defaults and ranges.
+    private static let ignored: [Row] = [
+        stored("compression.gzip.level", .number(-1...9), "-1", .int, nil, level),
+        stored("compression.lz4.level", .number(1...17), "9", .int, nil, level),
+        stored("compression.zstd.level", .number(-131_072...22), "3", .int, nil, level),
+        stored(
+            "file.delete.delay.ms", .duration(0...Int64.max), "60000", .long,
+            "log.segment.delete.delay.ms", "Readers keep a deleted segment as long as they need it."
+        ),
+        stored("follower.replication.throttled.replicas", .replicas, "", .list, nil, throttle),
+        stored(
+            "index.interval.bytes", .size(0...intMax), "4096", .int, "log.index.interval.bytes",
+            indexes),
+        stored("leader.replication.throttled.replicas", .replicas, "", .list, nil, throttle),
+        stored(
+            "local.retention.bytes", .number(-2...Int64.max), "-2", .long,
+            "log.local.retention.bytes", local),
+        stored(
+            "local.retention.ms", .number(-2...Int64.max), "-2", .long, "log.local.retention.ms",
+            local),
+        stored(
+            "message.downconversion.enable", boolean, "true", .boolean,
+            "log.message.downconversion.enable", format, isInKafka: false),
+        stored(
+            "message.format.version", .text, "3.0-IV1", .string, "log.message.format.version",
+            format, isInKafka: false),
+        stored(
+            "preallocate", boolean, "false", .boolean, "log.preallocate",
+            "The server decides when to allocate space."),
+        stored("remote.log.copy.disable", boolean, "false", .boolean, nil, local),
+        stored("remote.log.delete.on.disable", boolean, "false", .boolean, nil, local),
+        stored(
+            "segment.index.bytes", .size(4...intMax), "10485760", .int, "log.index.size.max.bytes",
+            indexes),
+        stored(
+            "segment.jitter.ms", .duration(0...Int64.max), "0", .long, "log.roll.jitter.ms",
+            "Segments begin at segment.ms, without jitter."),
+    ]
+
+    /// Settings whose other values would promise something that the server does not do.
+    private static let constants: [Row] = [
         fixed("cleanup.policy", "delete", .list, "log.cleanup.policy", compaction),
-        fixed("compression.gzip.level", "-1", .int, nil, level),
-        fixed("compression.lz4.level", "9", .int, nil, level),
-        fixed("compression.zstd.level", "3", .int, nil, level),
         fixed(
             "delete.retention.ms", "86400000", .long, "log.cleaner.delete.retention.ms", compaction),
-        fixed("file.delete.delay.ms", "60000", .long, "log.segment.delete.delay.ms", oneWay),
-        fixed("flush.messages", endless, .long, "log.flush.interval.messages", syncs),
-        fixed("flush.ms", endless, .long, "log.flush.interval.ms", syncs),
-        fixed("follower.replication.throttled.replicas", "", .list, nil, throttle),
-        fixed("index.interval.bytes", "4096", .int, "log.index.interval.bytes", oneWay),
-        fixed("leader.replication.throttled.replicas", "", .list, nil, throttle),
-        fixed("local.retention.bytes", "-2", .long, "log.local.retention.bytes", tiers),
-        fixed("local.retention.ms", "-2", .long, "log.local.retention.ms", tiers),
         fixed(
             "max.compaction.lag.ms", endless, .long, "log.cleaner.max.compaction.lag.ms", compaction
         ),
-        fixed(
-            "message.downconversion.enable", "true", .boolean, "log.message.downconversion.enable",
-            oneWay),
-        fixed("message.format.version", "3.0-IV1", .string, "log.message.format.version", oneWay),
         fixed(
             "message.timestamp.after.max.ms", endless, .long, "log.message.timestamp.after.max.ms",
             times, newerDefault: "3600000"),
@@ -98,30 +147,44 @@ enum TopicSettingTable {
             "log.message.timestamp.before.max.ms", times),
         fixed(
             "message.timestamp.difference.max.ms", endless, .long,
-            "log.message.timestamp.difference.max.ms", times),
+            "log.message.timestamp.difference.max.ms", times, isInKafka: false),
         fixed(
             "min.cleanable.dirty.ratio", "0.5", .double, "log.cleaner.min.cleanable.ratio",
             compaction),
         fixed("min.compaction.lag.ms", "0", .long, "log.cleaner.min.compaction.lag.ms", compaction),
-        fixed("preallocate", "false", .boolean, "log.preallocate", oneWay),
-        fixed("remote.log.copy.disable", "false", .boolean, nil, tiers),
-        fixed("remote.log.delete.on.disable", "false", .boolean, nil, tiers),
         fixed("remote.storage.enable", "false", .boolean, nil, tiers),
-        fixed("segment.index.bytes", "10485760", .int, "log.index.size.max.bytes", oneWay),
-        fixed("segment.jitter.ms", "0", .long, "log.roll.jitter.ms", oneWay),
         fixed("unclean.leader.election.enable", "false", .boolean, nil, majority),
     ]
 
+    private static let boolean = TopicSettingValues.words(["true", "false"])
     private static let endless = "\(Int64.max)"
-    private static let compaction = "compaction is not supported yet"
-    private static let level = "the server compresses batches at this level"
-    private static let majority = "a majority of the replicas has every acknowledged record"
-    private static let oneWay = "the server does this in one way"
-    private static let syncs = "durability says when records are synced"
+    private static let intMax = Int64(Int32.max)
+
+    private static let format = "Batches are stored and sent in the format of Kafka 0.11 and later."
+    private static let indexes = "The server chooses the density and the size of its indexes."
+    private static let level = "The server compresses batches at the default level."
+    private static let local = "All records are on the server's own disk."
     private static let throttle =
-        "the server's leader.replication.throttled.rate applies to all topics"
+        "A server's leader.replication.throttled.rate applies to the copies of all topics."
+
+    private static let compaction = "compaction is not supported yet"
+    private static let majority = "a majority of the replicas has every acknowledged record"
     private static let tiers = "all records are on the server's own disk"
     private static let times = "records with any timestamp are accepted"
+
+    /// A setting of Kafka's that is stored and reported, and has no effect.
+    private static func stored(
+        _ name: String, _ values: TopicSettingValues, _ original: String, _ type: Row.KafkaType,
+        _ brokerName: String?, _ reason: String, isInKafka: Bool = true
+    ) -> Row {
+        let field = Row.Field(
+            read: { $0.ignored[name] ?? original },
+            write: { $1.ignored[name] = $0 == original ? nil : $0 })
+        return Row(
+            name, values, field, role: .compatibility, kafka: type, brokerName: brokerName,
+            featureLevel: ClusterState.settingsLevel, earlier: .words([original]), hasEffect: false,
+            isInKafka: isInKafka, "No effect. \(reason)")
+    }
 
     /// A setting of Kafka's that has one value for every topic.
     ///
@@ -130,11 +193,11 @@ enum TopicSettingTable {
     ///   - newerDefault: Kafka 4's default, which is accepted too: the difference has no effect here.
     private static func fixed(
         _ name: String, _ value: String, _ type: Row.KafkaType, _ brokerName: String?,
-        _ reason: String, newerDefault: String? = nil
+        _ reason: String, newerDefault: String? = nil, isInKafka: Bool = true
     ) -> Row {
         Row(
             name, .fixed([value, newerDefault].compactMap { $0 }, reason: reason),
             Row.Field(read: { _ in value }, write: { _, _ in }), role: .compatibility, kafka: type,
-            brokerName: brokerName, "Fixed: \(reason).")
+            brokerName: brokerName, hasEffect: false, isInKafka: isInKafka, "Fixed: \(reason).")
     }
 }

@@ -11,7 +11,13 @@ enum TopicSettingValues: Sendable {
     case duration(ClosedRange<Int64>)
     /// A number, or a word in its place.
     case count(ClosedRange<Int64>, or: String? = nil)
+    /// Any number in a range, which may be negative.
+    case number(ClosedRange<Int64>)
     case words([String])
+    /// Any text without control characters.
+    case text
+    /// Pairs `partition:broker` with commas between them, or `*` for all.
+    case replicas
     /// `fsync`, `os`, or `interval(…)` with milliseconds in this range.
     case durability(ClosedRange<Int64>)
     /// Values that all stand for the server's only behaviour, and the reason for refusing others.
@@ -27,6 +33,12 @@ enum TopicSettingValues: Sendable {
             return Self.plain(number, in: range)
         case .count(let range, let word):
             return text.lowercased() == word ? word : Self.plain(Quantity.integer(text), in: range)
+        case .number(let range):
+            return Self.plain(Quantity.integer(text), in: range)
+        case .text:
+            return text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f } ? text : nil
+        case .replicas:
+            return Self.plain(replicas: text)
         case .words(let words):
             return words.first { $0.lowercased() == text.lowercased() }
         case .durability(let range):
@@ -36,6 +48,9 @@ enum TopicSettingValues: Sendable {
             let interval = String(text.dropFirst("interval(".count).dropLast())
             return Self.duration(range).plain(interval).map { "interval(\($0))" }
         case .fixed(let values, _):
+            if let ratio = values.first(where: { $0.contains(".") }), let number = Double(ratio) {
+                return Double(text) == number ? ratio : nil
+            }
             return Self.words(values).plain(Quantity.integer(text).map { "\($0)" } ?? text)
         }
     }
@@ -46,17 +61,22 @@ enum TopicSettingValues: Sendable {
         return switch self {
         case .size: Quantity.text(bytes: number)
         case .duration: Quantity.text(milliseconds: number)
-        case .count, .words, .durability, .fixed: plain
+        case .count, .number, .words, .text, .replicas, .durability, .fixed: plain
         }
     }
 
     /// The valid values for people, such as `size, 1MiB to 2GiB`.
-    var text: String {
+    var range: String {
         switch self {
         case .size(let range): "size, \(bounds(range))"
         case .duration(let range): "duration or milliseconds, \(bounds(range))"
         case .count(let range, let word):
             "number, \(bounds(range))" + (word.map { ", or \($0)" } ?? "")
+        case .number(let range):
+            "number, \(range.lowerBound)"
+                + (range.upperBound == .max ? " or more" : " to \(range.upperBound)")
+        case .text: "text"
+        case .replicas: "list of PARTITION:BROKER, or *"
         case .words(let words): "one of \(words.joined(separator: ", "))"
         case .durability(let range):
             "fsync, interval(duration or milliseconds) up to "
@@ -69,15 +89,24 @@ enum TopicSettingValues: Sendable {
     func refusal(of value: String, for name: String) -> String {
         let value = TopicName.quoted(value)
         guard case .fixed(_, let reason) = self else {
-            return "\(name) cannot be \(value); valid values: \(text)"
+            return "\(name) cannot be \(value); valid values: \(range)"
         }
-        return "\(name) can only be \(text), not \(value): \(reason)"
+        return "\(name) can only be \(range), not \(value): \(reason)"
     }
 
     private func bounds(_ range: ClosedRange<Int64>) -> String {
         readable("\(max(0, range.lowerBound))")
             + (range.upperBound == .max ? " or more" : " to \(readable("\(range.upperBound)"))")
             + (range.lowerBound < 0 ? ", or -1" : "")
+    }
+
+    private static func plain(replicas text: String) -> String? {
+        let items = text.filter { !$0.isWhitespace }.split(separator: ",")
+        let isValid = items.allSatisfy { item in
+            let numbers = item.split(separator: ":", omittingEmptySubsequences: false)
+            return numbers.count == 2 && numbers.allSatisfy { UInt32($0) != nil }
+        }
+        return isValid || items == ["*"] ? items.joined(separator: ",") : nil
     }
 
     private static func plain(_ number: Int64?, in range: ClosedRange<Int64>) -> String? {

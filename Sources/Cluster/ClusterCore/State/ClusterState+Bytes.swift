@@ -23,19 +23,25 @@ internal import Bytes
 ///          credentials; u8 0, or 32 and the secret; list of refused keys; list of quotas; each as in
 ///          AccessChange
 ///       …  from kind 50 on: u64 term floor; for each topic, in the order above, u64 initial term
+///       …  from kind 51 on: list of throttles; for each partition, in the order above, u8 its own
+///          number of voters, or 0
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...termsKind
+    static let kinds = plainKind...settingsKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
     /// The kind with initial terms, which releases before feature level 4 cannot read.
     private static let termsKind: UInt8 = 50
+    /// The kind with throttles and numbers of voters, which releases before feature level 5 cannot read.
+    private static let settingsKind: UInt8 = 51
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        let hasCounts = topics.contains { $0.placements.contains { $0.voterCount != nil } }
+        if hasCounts || !throttles.isEmpty { return Self.settingsKind }
         if termFloor > 0 || topics.contains(where: { $0.initialTerm > 0 }) { return Self.termsKind }
         return access == AccessState() ? Self.plainKind : Self.accessKind
     }
@@ -68,6 +74,10 @@ extension ClusterState {
         if kind >= Self.termsKind {
             bytes.appendBigEndian(termFloor)
             for topic in topics { bytes.appendBigEndian(topic.initialTerm) }
+        }
+        if kind >= Self.settingsKind {
+            bytes.appendList(throttles) { $0.append(to: &$1) }
+            for topic in topics { bytes += topic.placements.map { UInt8($0.voterCount ?? 0) } }
         }
     }
 
@@ -103,7 +113,18 @@ extension ClusterState {
             termFloor = try reader.integer()
             for place in topics.indices { topics[place].initialTerm = try reader.integer() }
         }
+        if kind >= Self.settingsKind { try readSettings(&reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
+    }
+
+    private mutating func readSettings(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        throttles = try reader.throttles()
+        for place in topics.indices {
+            for number in topics[place].placements.indices {
+                let count = Int(try reader.integer(UInt8.self))
+                topics[place].placements[number].voterCount = count == 0 ? nil : count
+            }
+        }
     }
 }
 

@@ -12,7 +12,14 @@ extension ClusterState {
     ///
     /// A snapshot from a disk or another server is refused for the same reasons.
     var flaw: String? {
-        clusterFlaw ?? topicsFlaw ?? placementsFlaw ?? deletionsFlaw ?? access.flaw
+        clusterFlaw ?? topicsFlaw ?? placementsFlaw ?? deletionsFlaw ?? throttlesFlaw ?? access.flaw
+    }
+
+    private var throttlesFlaw: String? {
+        guard zip(throttles, throttles.dropFirst()).allSatisfy({ $0.precedes($1) }),
+            throttles.allSatisfy({ $0.server == Throttle.allServers || isMember($0.server) })
+        else { return "throttles are sorted, and belong to servers of the cluster" }
+        return nil
     }
 
     private var clusterFlaw: String? {
@@ -104,6 +111,9 @@ extension Placement {
         guard settled > 0, settled <= assignment, (origin == nil) == (assignment == 1),
             !isSettled || replicas.last?.role != .leaving
         else { return "replicas leave until the group has settled an assignment" }
+        guard (1...ReplicaSet.countMax).contains(voterCount ?? 1) else {
+            return "a partition is to have 1 to \(ReplicaSet.countMax) voters"
+        }
         for (place, replica) in replicas.enumerated() {
             let earlier = replicas[..<place]
             guard !earlier.contains(where: { $0.server == replica.server }) else {

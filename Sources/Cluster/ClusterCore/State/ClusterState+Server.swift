@@ -27,8 +27,11 @@ extension ClusterState {
     public static let compactingLevel: UInt16 = 2
     /// The feature level from which leader epochs of a new topic begin above those of deleted ones.
     public static let epochLevel: UInt16 = 4
+    /// The feature level from which more of Kafka's settings are stored: further values of topic
+    /// settings, throttles, and the number of replicas of single partitions.
+    public static let settingsLevel: UInt16 = 5
     /// The highest feature level that this release knows.
-    public static let knownLevel = epochLevel
+    public static let knownLevel = settingsLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

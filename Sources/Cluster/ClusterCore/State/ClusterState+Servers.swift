@@ -17,8 +17,26 @@ extension ClusterState {
         case .filesAreGone(let number, let topics): try confirmDeletions(of: topics, by: number)
         case .raiseFeatureLevel(let level): try raiseFeatureLevel(to: level)
         case .giveUp(let lost): try giveUp(Set(lost))
+        case .setThrottles(let changes): try setThrottles(changes)
         }
+        throttles = throttles.filter { $0.server == Throttle.allServers || isMember($0.server) }
         return .done
+    }
+
+    /// Throws unless throttles are for servers of the cluster.
+    package func check(_ changes: [Throttle]) throws(Fault) {
+        for change in changes where change.server != Throttle.allServers {
+            guard isMember(change.server) else { throw Self.noServer(change.server) }
+        }
+    }
+
+    private mutating func setThrottles(_ changes: [Throttle]) throws(Fault) {
+        try check(changes)
+        for change in changes {
+            throttles.removeAll { $0.server == change.server && $0.kind == change.kind }
+            guard change.bytesPerSecond != nil else { continue }
+            throttles.insert(change, at: throttles.partitionPoint { $0.precedes(change) })
+        }
     }
 
     private func place(ofServer number: UInt32) throws(Fault) -> Int {
@@ -29,7 +47,7 @@ extension ClusterState {
         return place
     }
 
-    static func noServer(_ number: UInt32) -> Fault {
+    package static func noServer(_ number: UInt32) -> Fault {
         Fault(.memberNotFound, "the cluster has no server \(number)")
     }
 

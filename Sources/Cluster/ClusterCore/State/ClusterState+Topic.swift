@@ -50,6 +50,11 @@ extension ClusterState {
             }
         }
 
+        /// Gives the partitions from a number on these replicas, as an event will.
+        package mutating func place(_ partitions: [ReplicaSet], from first: Int) {
+            placements = placements.prefix(first) + partitions.map(Placement.init)
+        }
+
         /// The defaults with the topic's overrides.
         ///
         /// - Throws: For an unsupported override, which ``TopicDefaults/settings(of:)`` tolerates.

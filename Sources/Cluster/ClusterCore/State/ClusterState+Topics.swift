@@ -21,6 +21,14 @@ extension ClusterState {
             try changePlacement(id, partition, assignment) { placement throws(Fault) in
                 placement = try placement.changed(to: wanted)
             }
+        case .reassign(let id, let partition, let assignment, let wanted):
+            var state = self
+            _ = try state.decide(
+                .place(id: id, partition: partition, assignment: assignment, wanted))
+            let place = try place(of: id)
+            state.topics[place].fixVoterCount(ofPartition: Int(partition))
+            try Topic.check(state.topics[place].overrides)
+            self = state
         case .settle(let id, let partition, let assignment):
             try changePlacement(id, partition, assignment) { $0.settle() }
         case .configure(let id, let changes, let names):
@@ -28,6 +36,9 @@ extension ClusterState {
             let overrides = topics[place].overrides.merged(set: changes, reset: names)
             try Topic.check(overrides)
             topics[place].overrides = overrides
+            if (changes.map(\.name) + names).contains(Topic.replicasSetting) {
+                topics[place].forgetVoterCounts()
+            }
         case .setDefaults(let settings):
             try Topic.check(settings)
             topicDefaults = [TopicOverride]().merged(set: settings)
@@ -96,7 +107,12 @@ extension ClusterState {
         }
         try Topic.check(partitionCount: count)
         try check(partitions)
-        topics[place].placements += partitions.dropFirst(before - first).map(Placement.init)
+        for wanted in partitions.dropFirst(before - first) {
+            // As in Kafka, new partitions have as many replicas as the first one.
+            var placement = Placement(wanted)
+            placement.voterCount = topics[place].placements[0].voterCount
+            topics[place].placements.append(placement)
+        }
     }
 
     /// Changes a placement whose assignment number is still the one that the asker knew.

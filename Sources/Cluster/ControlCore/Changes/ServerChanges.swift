@@ -6,6 +6,9 @@ internal import HostCore
 
 /// Changes of servers and placements that operators ask for.
 package final class ServerChanges {
+    /// Milliseconds for which a request waits for the drain of a stopped server.
+    private static let drainPatience: Int64 = 20_000
+
     private let context: ControlContext
     private let proposals: Proposals
 
@@ -24,7 +27,7 @@ package final class ServerChanges {
         }
     }
 
-    private func propose(
+    func propose(
         then completion: @escaping Completion<Void>, _ decide: @escaping Proposals.Decision
     ) {
         let checked: Proposals.Decision = { state throws(Fault) in
@@ -64,41 +67,36 @@ package final class ServerChanges {
         }
     }
 
-    /// Moves a partition to other servers, the first of which should lead.
-    package func move(
-        _ name: String, _ number: Int, to servers: [UInt32],
-        then completion: @escaping Completion<Void>
-    ) {
-        propose(then: completion) { [self] _ throws(Fault) in
-            let topic = try context.view.topic(name, hasPeers: true)
-            guard topic.placements.indices.contains(number) else {
-                throw Fault(
-                    .partitionNotFound,
-                    "\(name) has partitions 0 to \(topic.placements.count - 1), not \(number)")
-            }
-            let placement = topic.placements[number]
-            let present = placement.wanted
-            guard servers.count == present.servers.count else {
-                throw Fault(
-                    .invalidArgument,
-                    "\(name)-\(number) has \(present.servers.count) replicas, "
-                        + "and \(servers.count) servers are named")
-            }
-            for server in servers where !present.servers.contains(server) {
-                try checkTakesReplicas(server)
-            }
-            let wanted = ReplicaSet(
-                voters: Array(servers.prefix(present.voters.count)),
-                learners: Array(servers.dropFirst(present.voters.count)))
-            guard wanted != present else { return [] }
-            try RackSpread(context.view.loads).checkMove(from: present, to: wanted)
-            return [
-                .topic(
-                    .place(
-                        id: topic.id, partition: UInt32(number), assignment: placement.assignment,
-                        wanted))
-            ]
+    /// Drains a stopped server, and continues once it can be removed.
+    ///
+    /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being replaced.
+    package func drainStopped(
+        _ number: UInt32, then completion: @escaping Completion<Void>
+    ) throws(Fault) {
+        guard context.settings.layout.hasPeers || number == context.own else {
+            throw ClusterState.noServer(number)
         }
+        let view = context.view
+        guard
+            view.state.server(number)?.mode == .draining
+                || !view.isConnected(number) && !view.isRelayed(number)
+        else {
+            throw Fault(
+                .invalidArgument, "server \(number) is running",
+                hint: "Stop it first, or drain it with cordwood cluster drain.")
+        }
+        let late = Fault(
+            .deadlineExceeded,
+            "server \(number) is being drained, and still has replicas or a vote",
+            hint: "Try again later; cordwood cluster status shows what is left.")
+        let drained = step(of: completion) { [context] in
+            context.wait(atMost: Self.drainPatience) {
+                !context.view.controllers.contains(number) && !context.state.hasReplicas(on: number)
+            } then: {
+                completion($0 ? .success(()) : .failure(late))
+            }
+        }
+        setMode(.draining, of: number, then: drained)
     }
 
     /// Has the first moves of a balance plan recorded, and continues with their number.
@@ -152,23 +150,17 @@ package final class ServerChanges {
     private static func checkDraining(of number: UInt32, in state: ClusterState) throws(Fault) {
         let left = state.servers.count { $0.mode != .draining && $0.number != number }
         for topic in state.topics {
-            guard case .fixed(let count) = topic.replicaCount, count > left else { continue }
+            let count = topic.placements.reduce(0) { most, placement in
+                guard case .fixed(let count) = topic.replicaCount(of: placement) else {
+                    return most
+                }
+                return max(most, count)
+            }
+            guard count > left else { continue }
             throw Fault(
                 .invalidArgument,
                 "\(topic.name) is to have \(count) replicas, and \(left) servers would be left",
                 hint: "Add a server, or set replicas of the topic to auto or to a smaller number.")
-        }
-    }
-
-    private func checkTakesReplicas(_ number: UInt32) throws(Fault) {
-        guard let server = context.state.server(number) else {
-            throw Fault(.memberNotFound, "the cluster has no server \(number)")
-        }
-        guard server.mode == .open, context.view.isConnected(number) else {
-            throw Fault(
-                .invalidArgument,
-                "server \(number) takes no new replicas: it is "
-                    + (server.mode == .open ? "not connected" : "drained or in maintenance"))
         }
     }
 }

@@ -14,6 +14,8 @@ internal import Replication
 package final class TopicChanges {
     /// Milliseconds for which a deletion waits for the terms of replicas.
     private static let termPatience: Int64 = 1000
+    /// The settings that only Cordwood has, which a replacement of all settings keeps.
+    private static let keptSettings = [ClusterState.Topic.replicasSetting, "durability"]
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -29,15 +31,17 @@ package final class TopicChanges {
 
     /// Creates a topic.
     ///
-    /// - Parameter replicas: The number of replicas of each partition, unless `settings` has one.
+    /// - Parameters:
+    ///   - replicas: The number of replicas of each partition, unless `settings` has one.
+    ///   - assignment: The servers of each partition, in place of both counts; the first should lead.
     package func create(
         _ name: String, partitionCount: Int?, settings: [TopicOverride],
-        replicas: ReplicaCount = .auto, validateOnly: Bool = false,
+        replicas: ReplicaCount = .auto, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
         then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
         try TopicName.check(name)
         try context.state.checkIsNew(name)
-        let count = partitionCount ?? context.topicDefaults.partitionCount
+        let count = assignment?.count ?? partitionCount ?? context.topicDefaults.partitionCount
         try ClusterState.Topic.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkLimits(of: overrides)
@@ -47,7 +51,10 @@ package final class TopicChanges {
             let id = TopicID(high: context.random.next(), low: context.random.next())
             var topic = ClusterState.Topic(
                 id: id, name: name, partitionCount: count, overrides: overrides)
-            let partitions = try place(&topic, asked: replicas)
+            let partitions = try place(
+                &topic, asked: assignment.map { .fixed($0[0].count) } ?? replicas,
+                assigned: assignment?.map { ReplicaSet(voters: $0) })
+            topic.place(partitions, from: 0)
             return (
                 topic,
                 .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
@@ -57,12 +64,19 @@ package final class TopicChanges {
 
     /// Chooses the servers of a new topic, and records a fixed number of replicas among its settings.
     private func place(
-        _ topic: inout ClusterState.Topic, asked: ReplicaCount
+        _ topic: inout ClusterState.Topic, asked: ReplicaCount, assigned: [ReplicaSet]?
     ) throws(Fault) -> [ReplicaSet] {
         // Kafka's clients always name a number, which a standalone server cannot honour.
         let asked = context.settings.layout.hasPeers ? asked : .auto
         let replicas = topic.replicaCount == .auto ? asked : topic.replicaCount
-        let partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
+        let partitions: [ReplicaSet]
+        if let assigned {
+            let count = if case .fixed(let count) = replicas { count } else { 1 }
+            try checks.checkAssigned(assigned, of: topic.name, count: count)
+            partitions = assigned
+        } else {
+            partitions = try choose(replicas, count: topic.partitionCount, for: topic.name)
+        }
         // With one server a client has no choice, so its number says nothing about later.
         let state = context.state
         if replicas != .auto, state.servers.count > 1,
@@ -87,9 +101,11 @@ package final class TopicChanges {
 
     /// Adds partitions to a topic.
     ///
-    /// - Parameter count: The new total.
+    /// - Parameters:
+    ///   - count: The new total.
+    ///   - assignment: The servers of each new partition; the first should lead.
     package func grow(
-        _ name: String, to count: Int, validateOnly: Bool = false,
+        _ name: String, to count: Int, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
         then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
         try ClusterState.Topic.check(partitionCount: count)
@@ -101,18 +117,36 @@ package final class TopicChanges {
                     .invalidPartitionCount,
                     "\(name) has \(before) partitions, and \(count) is not more")
             }
-            let partitions = try choose(topic.replicaCount, count: count - before, for: name)
-            topic.partitionCount = count
+            let partitions = try place(count - before, after: topic, assignment: assignment)
+            topic.place(partitions, from: before)
             return (
                 topic, .addPartitions(id: topic.id, first: UInt32(before), partitions: partitions)
             )
         }
     }
 
+    /// The servers of new partitions, which have as many replicas as the topic's first one.
+    private func place(
+        _ count: Int, after topic: ClusterState.Topic, assignment: [[UInt32]]?
+    ) throws(Fault) -> [ReplicaSet] {
+        let first = topic.placements[0]
+        guard let assignment else {
+            return try choose(topic.replicaCount(of: first), count: count, for: topic.name)
+        }
+        guard assignment.count == count else {
+            throw Fault(
+                .invalidArgument,
+                "\(assignment.count) lists of replicas are assigned to \(count) new partitions")
+        }
+        let partitions = assignment.map(first.wanted.moved)
+        try checks.checkAssigned(partitions, of: topic.name, count: first.wanted.servers.count)
+        return partitions
+    }
+
     /// Sets and resets settings of a topic.
     ///
-    /// - Parameter replacesAll: Whether all other settings are reset as well, except for `replicas`,
-    ///   which Kafka's clients do not know.
+    /// - Parameter replacesAll: Whether all other settings are reset as well, except for those that
+    ///   Kafka's clients do not send back.
     package func configure(
         _ name: String, set changes: [TopicOverride], reset: [String], replacesAll: Bool = false,
         validateOnly: Bool = false, then completion: @escaping Completion<AppliedTopic>
@@ -122,9 +156,15 @@ package final class TopicChanges {
         try checks.checkLimits(of: changes)
         try gate.check(changes)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
-            var topic = try changeable(name)
+            let named = changes.map(\.name) + reset
+            // A reassignment throttles whichever topics it moves.
+            let isThrottle =
+                !replacesAll && !named.isEmpty
+                && named.allSatisfy { $0.hasSuffix(".replication.throttled.replicas") }
+            var topic = try changeable(name, mayBeInternal: isThrottle)
+            if named.contains(ClusterState.Topic.replicasSetting) { topic.forgetVoterCounts() }
             let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
-                .filter { replacesAll && $0 != ClusterState.Topic.replicasSetting }
+                .filter { replacesAll && !Self.keptSettings.contains($0) }
             let reset = Set(reset + others).sorted()
             topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
             try checks.checkReplicas(of: topic, changes)
@@ -229,9 +269,11 @@ package final class TopicChanges {
     }
 
     /// Returns a topic that users may change.
-    private func changeable(_ name: String) throws(Fault) -> ClusterState.Topic {
+    private func changeable(_ name: String, mayBeInternal: Bool = false) throws(Fault)
+        -> ClusterState.Topic
+    {
         let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
-        guard !TopicName.isInternal(name) else {
+        guard mayBeInternal || !TopicName.isInternal(name) else {
             throw Fault(
                 .invalidTopicName, "\(name) is the server's own topic, which only it changes")
         }

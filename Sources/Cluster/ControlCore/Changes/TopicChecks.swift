@@ -30,6 +30,40 @@ struct TopicChecks {
         }
     }
 
+    /// Throws unless a server may get a new replica.
+    func checkTakesReplicas(_ number: UInt32, mayBeSilent: Bool) throws(Fault) {
+        guard let load = context.view.loads.first(where: { $0.number == number }) else {
+            throw ClusterState.noServer(number)
+        }
+        guard load.mode == .open, mayBeSilent || !load.isSilent else {
+            throw Fault(
+                .invalidArgument,
+                "server \(number) takes no new replicas: it is "
+                    + (load.mode == .open ? "not connected" : "drained or in maintenance"))
+        }
+    }
+
+    /// Throws unless new partitions can have the replicas that a client has assigned, and keep them.
+    ///
+    /// - Parameter count: The number of replicas that each must have.
+    func checkAssigned(_ partitions: [ReplicaSet], of name: String, count: Int) throws(Fault) {
+        for server in Set(partitions.flatMap(\.servers)).sorted() {
+            try checkTakesReplicas(server, mayBeSilent: true)
+        }
+        let loads = context.view.loads
+        for wanted in partitions {
+            try wanted.check()
+            guard wanted.servers.count == count else {
+                throw Fault(
+                    .invalidArgument,
+                    "each new partition of \(name) needs \(count) replicas, "
+                        + "not \(wanted.servers.count)")
+            }
+            try RackSpread(loads).checkMove(from: ReplicaSet(voters: []), to: wanted)
+        }
+        try checkFit(partitions, of: name, on: loads)
+    }
+
     /// Throws if an override exceeds this server's limits.
     func checkLimits(of overrides: [TopicOverride]) throws(Fault) {
         let limit = context.settings.messageBytesLimit
@@ -47,6 +81,11 @@ struct TopicChecks {
     ///
     /// - Parameter changes: The settings that are being set.
     func checkReplicas(of topic: ClusterState.Topic, _ changes: [TopicOverride]) throws(Fault) {
+        // A partition may have its own number of replicas.
+        for placement in topic.placements
+        where topic.replicaCount(of: placement) != topic.replicaCount {
+            try Self.check(changes, voterCount: placement.wanted.voters.count)
+        }
         let present = topic.placements[0].wanted.voters.count
         guard case .fixed(let count) = topic.replicaCount, count != present else {
             return try Self.check(changes, voterCount: present)

@@ -178,7 +178,7 @@ extension ClusterState {
         return level > featureLevel ? [.server(.raiseFeatureLevel(to: level))] : []
     }
 
-    fileprivate func hasReplicas(on server: UInt32) -> Bool {
+    func hasReplicas(on server: UInt32) -> Bool {
         topics.contains { $0.placements.contains { $0.replicas.contains { $0.server == server } } }
     }
 

@@ -24,6 +24,8 @@ package final class ControlNode {
     package let topics: TopicChanges
     package let defaults: DefaultsChanges
     package let servers: ServerChanges
+    package let moves: PartitionMoves
+    package let throttles: ThrottleChanges
     package let leaders: LeaderChanges
     package let entry: ClusterEntry
     package let recovery: MajorityRecovery
@@ -70,6 +72,8 @@ package final class ControlNode {
         topics = TopicChanges(context, proposals, gate)
         defaults = DefaultsChanges(context, proposals, metadata, gate)
         servers = ServerChanges(context, proposals)
+        moves = PartitionMoves(context, servers, gate)
+        throttles = ThrottleChanges(context, proposals, gate)
         leaders = LeaderChanges(context)
         controller = Controller(context, proposals, metadata, peers, defaults)
         entry = ClusterEntry(context, proposals)
@@ -101,6 +105,7 @@ package final class ControlNode {
         gate.follow()
         peers.connect()
         try reconciler.start()
+        throttles.follow()
     }
 
     /// The time of the present turn.
@@ -138,6 +143,7 @@ package final class ControlNode {
         gate.follow()
         if peers.follow(events) { nextUpkeep = now.milliseconds }
         reconciler.follow(events)
+        throttles.follow()
     }
 
     package func receive(_ input: ControlInput) {

@@ -15,6 +15,8 @@ package struct ControlSettings: Sendable {
     package var messageBytesLimit = 64 << 20
     /// Milliseconds after which the replicas of a silent server are replaced.
     package var replaceAfterMilliseconds: Int64 = 600_000
+    /// The limit for copies with which the replicas start, in bytes a second.
+    package var copyBytesPerSecond = 100 << 20
     /// Least growth of the metadata log, in bytes, before a new snapshot of its state.
     package var metadataSnapshotBytes = 1 << 20
     /// The feature level above which this server does not let its cluster rise.

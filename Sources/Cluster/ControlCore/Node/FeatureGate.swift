@@ -20,7 +20,7 @@ final class FeatureGate {
     }
 
     /// The highest level that features may require: the cluster's, or any without a cluster.
-    private var level: UInt16 {
+    var level: UInt16 {
         context.settings.layout.hasPeers
             ? context.state.featureLevel
             : min(ClusterState.knownLevel, max(marked, context.settings.featureLevelMax))
@@ -40,6 +40,14 @@ final class FeatureGate {
         }
     }
 
+    /// Throws if a feature, which the message names, needs a higher level.
+    func require(_ needed: UInt16, for feature: String, else code: ErrorCode) throws(Fault) {
+        guard level < needed else { return }
+        throw Fault(
+            code, "\(feature) needs feature level \(needed), and the cluster has \(level)",
+            hint: "Upgrade all servers, and raise cluster.feature_level_max where it is set.")
+    }
+
     /// Throws if a setting needs a higher level.
     func check(_ settings: [TopicOverride]) throws(Fault) {
         try TopicSettingDefinition.check(settings, featureLevel: level)
@@ -47,8 +55,10 @@ final class FeatureGate {
 
     /// Marks the directory with the level that settings need.
     func mark(for settings: [TopicOverride]) throws(Fault) {
-        try mark(
-            settings.compactMap { TopicSettingDefinition.named($0.name)?.featureLevel }.max() ?? 0)
+        let levels = settings.compactMap {
+            TopicSettingDefinition.named($0.name)?.featureLevel(of: $0.value)
+        }
+        try mark(levels.max() ?? 0)
     }
 
     /// Marks the directory before a format is used; a standalone server does so only then.

@@ -55,6 +55,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case describeConfigs = 32
     /// Replaces all settings of a topic.
     case alterConfigs = 33
+    /// Chooses the directories of replicas; a server has only one.
+    case alterReplicaLogDirs = 34
     /// Says how much room partitions take on the disk.
     case describeLogDirs = 35
     /// Carries the messages of a login.
@@ -85,6 +87,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case describeQuorum = 55
     /// Says which nodes there are.
     case describeCluster = 60
+    /// Removes a stopped broker from the cluster.
+    case unregisterBroker = 64
+    /// Lists the resources that have configurations.
+    case listConfigResources = 74
     /// Describes the partitions of topics, page by page.
     case describeTopicPartitions = 75
 
@@ -116,6 +122,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteAcls: "DeleteAcls"
         case .describeConfigs: "DescribeConfigs"
         case .alterConfigs: "AlterConfigs"
+        case .alterReplicaLogDirs: "AlterReplicaLogDirs"
         case .describeLogDirs: "DescribeLogDirs"
         case .saslAuthenticate: "SaslAuthenticate"
         case .createPartitions: "CreatePartitions"
@@ -131,6 +138,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: "AlterUserScramCredentials"
         case .describeQuorum: "DescribeQuorum"
         case .describeCluster: "DescribeCluster"
+        case .unregisterBroker: "UnregisterBroker"
+        case .listConfigResources: "ListConfigResources"
         case .describeTopicPartitions: "DescribeTopicPartitions"
         }
     }
@@ -163,6 +172,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteAcls: 1...3
         case .describeConfigs: 1...4
         case .alterConfigs: 0...2
+        case .alterReplicaLogDirs: 1...2
         case .describeLogDirs: 1...4
         case .saslAuthenticate: 0...2
         case .createPartitions: 0...3
@@ -177,7 +187,9 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .describeUserScramCredentials: 0...0
         case .alterUserScramCredentials: 0...0
         case .describeQuorum: 0...2
-        case .describeCluster: 0...1
+        case .describeCluster: 0...2
+        case .unregisterBroker: 0...0
+        case .listConfigResources: 0...1
         case .describeTopicPartitions: 0...0
         }
     }
@@ -210,6 +222,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteAcls: 2
         case .describeConfigs: 4
         case .alterConfigs: 2
+        case .alterReplicaLogDirs: 2
         case .describeLogDirs: 2
         case .saslAuthenticate: 2
         case .createPartitions: 2
@@ -225,6 +238,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: 0
         case .describeQuorum: 0
         case .describeCluster: 0
+        case .unregisterBroker: 0
+        case .listConfigResources: 0
         case .describeTopicPartitions: 0
         }
     }
@@ -257,6 +272,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteAcls: DeleteAclsRequest.self
         case .describeConfigs: DescribeConfigsRequest.self
         case .alterConfigs: AlterConfigsRequest.self
+        case .alterReplicaLogDirs: AlterReplicaLogDirsRequest.self
         case .describeLogDirs: DescribeLogDirsRequest.self
         case .saslAuthenticate: SaslAuthenticateRequest.self
         case .createPartitions: CreatePartitionsRequest.self
@@ -272,6 +288,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: AlterUserScramCredentialsRequest.self
         case .describeQuorum: DescribeQuorumRequest.self
         case .describeCluster: DescribeClusterRequest.self
+        case .unregisterBroker: UnregisterBrokerRequest.self
+        case .listConfigResources: ListConfigResourcesRequest.self
         case .describeTopicPartitions: DescribeTopicPartitionsRequest.self
         }
     }
@@ -304,6 +322,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteAcls: DeleteAclsResponse.self
         case .describeConfigs: DescribeConfigsResponse.self
         case .alterConfigs: AlterConfigsResponse.self
+        case .alterReplicaLogDirs: AlterReplicaLogDirsResponse.self
         case .describeLogDirs: DescribeLogDirsResponse.self
         case .saslAuthenticate: SaslAuthenticateResponse.self
         case .createPartitions: CreatePartitionsResponse.self
@@ -319,6 +338,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: AlterUserScramCredentialsResponse.self
         case .describeQuorum: DescribeQuorumResponse.self
         case .describeCluster: DescribeClusterResponse.self
+        case .unregisterBroker: UnregisterBrokerResponse.self
+        case .listConfigResources: ListConfigResourcesResponse.self
         case .describeTopicPartitions: DescribeTopicPartitionsResponse.self
         }
     }

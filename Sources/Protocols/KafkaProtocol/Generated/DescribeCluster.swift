@@ -7,6 +7,7 @@
 public struct DescribeClusterRequest: KafkaMessage {
     public var includeClusterAuthorizedOperations: Bool = false
     public var endpointType: Int8 = 1
+    public var includeFencedBrokers: Bool = false
 
     /// A message in which all fields have their defaults.
     public init() {}
@@ -18,6 +19,9 @@ public struct DescribeClusterRequest: KafkaMessage {
         if version >= 1 {
             endpointType = try reader.readInt8()
         }
+        if version >= 2 {
+            includeFencedBrokers = try reader.readBool()
+        }
         if isFlexible { try reader.skipTags() }
     }
 
@@ -27,6 +31,9 @@ public struct DescribeClusterRequest: KafkaMessage {
         writer.write(includeClusterAuthorizedOperations)
         if version >= 1 {
             writer.write(endpointType)
+        }
+        if version >= 2 {
+            writer.write(includeFencedBrokers)
         }
         if isFlexible { writer.writeEmptyTags() }
     }
@@ -89,6 +96,7 @@ public struct DescribeClusterResponse: KafkaMessage {
         public var host: String = ""
         public var port: Int32 = 0
         public var rack: String? = nil
+        public var isFenced: Bool = false
 
         /// A message in which all fields have their defaults.
         public init() {}
@@ -100,6 +108,9 @@ public struct DescribeClusterResponse: KafkaMessage {
             host = try reader.readString(isFlexible: isFlexible)
             port = try reader.readInt32()
             rack = try reader.readNullableString(isFlexible: isFlexible, isNullable: true)
+            if version >= 2 {
+                isFenced = try reader.readBool()
+            }
             if isFlexible { try reader.skipTags() }
         }
 
@@ -110,6 +121,9 @@ public struct DescribeClusterResponse: KafkaMessage {
             writer.write(host, isFlexible: isFlexible)
             writer.write(port)
             writer.write(rack, isFlexible: isFlexible)
+            if version >= 2 {
+                writer.write(isFenced)
+            }
             if isFlexible { writer.writeEmptyTags() }
         }
     }

@@ -6,7 +6,7 @@ internal import Faults
 internal import KafkaProtocol
 internal import Logging
 
-/// AlterConfigs: replaces all settings of a topic.
+/// AlterConfigs: replaces all settings of a topic, or all throttles of a broker.
 extension RequestHandlers {
     func alterConfigs(
         _ request: AlterConfigsRequest, _ context: RequestContext
@@ -30,8 +30,8 @@ extension RequestHandlers {
                     values[config.name] = value
                 }
                 try await configure(
-                    target.name, set: values, reset: [], replacesAll: true,
-                    validateOnly: request.validateOnly, in: context.scope)
+                    target, set: values, reset: [], replacesAll: true,
+                    validateOnly: request.validateOnly, in: context)
             } catch {
                 row.errorCode = error.code
                 row.errorMessage = error.message
@@ -48,25 +48,24 @@ extension RequestHandlers {
     ) throws(Refusal) {
         guard !repeated.contains(target) else { throw .twice("resource", target.name) }
         if let name = configs.repeated.sorted().first { throw .twice("setting", name) }
-        switch ConfigResource(rawValue: target.type) {
-        case .topic: break
-        case .broker:
-            throw Refusal(
-                .invalidRequest,
-                "what a broker is set to can only be read here; it is changed in the broker's "
-                    + "configuration file")
-        case nil:
+        guard [.topic, .broker].contains(ConfigResource(rawValue: target.type)) else {
             throw Refusal(
                 .invalidRequest, "resources of type \(target.type) have no configurations here")
         }
     }
 
     func configure(
-        _ topic: String, set: [String: String], reset: [String], replacesAll: Bool,
-        validateOnly: Bool, in scope: RequestScope
+        _ target: ConfigTarget, set: [String: String], reset: [String], replacesAll: Bool,
+        validateOnly: Bool, in context: RequestContext
     ) async throws(Refusal) {
+        guard target.type == ConfigResource.topic.rawValue else {
+            return try await configure(
+                broker: target.name, set: set, reset: reset, replacesAll: replacesAll,
+                validateOnly: validateOnly, in: context)
+        }
+        let topic = target.name
         let change = AuditChange.configureTopic(set: set, reset: reset, replacesAll: replacesAll)
-        let scope = scope.recording(change.dryRun(validateOnly))
+        let scope = context.scope.recording(change.dryRun(validateOnly))
         _ = try await Refusal.of { () throws(Fault) in
             try await scope.admin(ofTopic: topic, for: .alterConfigs).configure(
                 set: set, reset: reset, replacesAll: replacesAll,

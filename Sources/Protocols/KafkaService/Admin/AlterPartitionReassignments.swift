@@ -34,7 +34,9 @@ extension RequestHandlers {
                 row.errorMessage = nil
                 do throws(Refusal) {
                     try patience.check()
-                    try await Self.move(topic.name, asked, by: broker)
+                    try await Self.move(
+                        topic.name, asked, mayResize: request.allowReplicationFactorChange,
+                        by: broker)
                 } catch {
                     row.errorCode = error.code
                     row.errorMessage = error.message
@@ -44,12 +46,14 @@ extension RequestHandlers {
             }
             response.responses.append(rows)
         }
+        // Tools ask any broker for the moves right away.
+        await broker.clusterAdmin.awaitEffect()
         return response
     }
 
     private static func move(
         _ topic: String, _ asked: AlterPartitionReassignmentsRequest.ReassignablePartition,
-        by broker: Broker
+        mayResize: Bool, by broker: Broker
     ) async throws(Refusal) {
         let number = Int(asked.partitionIndex)
         let placement = try await Refusal.of { () throws(Fault) in
@@ -58,32 +62,23 @@ extension RequestHandlers {
             let placements = broker.clusterState.topic(topic)?.placements ?? []
             return placements.indices.contains(number) ? placements[number] : nil
         }
-        let servers: [UInt32]
-        if let replicas = asked.replicas {
-            servers = replicas.compactMap { UInt32(exactly: $0) }
-            guard !servers.isEmpty, servers.count == replicas.count else {
-                throw Refusal(.invalidReplicaAssignment, "\(replicas) are no brokers")
-            }
-        } else {
-            guard let placement, !placement.isSettled else {
+        guard let replicas = asked.replicas else {
+            guard placement?.isSettled == false else {
                 throw Refusal(.noReassignmentInProgress, "\(topic)-\(number) does not move")
             }
-            servers = placement.serversBefore
-        }
-        do throws(Fault) {
-            try await broker.movePartition(topic, number, to: servers)
-        } catch {
-            guard error.code == .invalidArgument || error.code == .memberNotFound else {
-                throw Refusal(error)
+            return try await Refusal.ofAssignment { () throws(Fault) in
+                try await broker.clusterAdmin.cancelMove(of: topic, number)
             }
-            throw Refusal(.invalidReplicaAssignment, Refusal(error).message)
         }
-    }
-}
-
-extension Placement {
-    /// The servers before the present move, as far as it is the only one.
-    fileprivate var serversBefore: [UInt32] {
-        replicas.filter { $0.role == .leaving || $0.assignment < assignment }.map(\.server)
+        let servers = try replicas.servers()
+        if !mayResize, let count = placement?.wanted.servers.count, count != servers.count {
+            throw Refusal(
+                .invalidReplicationFactor,
+                "\(topic)-\(number) has \(count) replicas, and the request allows no other number")
+        }
+        try await Refusal.ofAssignment { () throws(Fault) in
+            try await broker.clusterAdmin.movePartition(
+                topic, number, to: servers, mayResize: mayResize)
+        }
     }
 }

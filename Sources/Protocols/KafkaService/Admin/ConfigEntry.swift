@@ -7,6 +7,8 @@ struct ConfigEntry: Sendable, Equatable {
     /// The source of a value, with Kafka's numbers.
     enum Source: Int8, Sendable {
         case topic = 1
+        case thisBroker = 2
+        case allBrokers = 3
         case configurationFile = 4
         case `default` = 5
     }
@@ -24,7 +26,7 @@ struct ConfigEntry: Sendable, Equatable {
     var value: String
     var source: Source
     var kind: Kind
-    /// Whether requests cannot change it.
+    /// Whether tools should neither change it nor copy it to a topic of Kafka.
     var isReadOnly: Bool
     var documentation: String
     /// All sources that set a value; the first one applies.

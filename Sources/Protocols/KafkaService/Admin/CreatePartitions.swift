@@ -37,26 +37,19 @@ extension RequestHandlers {
         in scope: RequestScope
     ) async throws(Refusal) {
         let count = Int(asked.count)
-        // Check the count before the replica assignment.
-        let (topic, before) = try await Refusal.of { () throws(Fault) in
+        let topic = try await Refusal.of { () throws(Fault) in
             let change = AuditChange("increase partitions to \(count)").dryRun(validateOnly)
-            let topic = try scope.recording(change).admin(ofTopic: asked.name, for: .alter)
-            let before = try topic.description.partitionCount
-            _ = try await topic.createPartitions(count: count, validateOnly: true)
-            return (topic, before)
+            return try scope.recording(change).admin(ofTopic: asked.name, for: .alter)
         }
-        if let assignments = asked.assignments {
-            guard assignments.count == count - before else {
-                throw Refusal(
-                    .invalidReplicaAssignment,
-                    "\(assignments.count) replicas are assigned to \(count - before) partitions")
-            }
-            for assignment in assignments { try checkReplicas(assignment.brokerIds) }
+        var assignment: [[UInt32]]?
+        if let rows = asked.assignments {
+            assignment = try rows.map { row throws(Refusal) in try row.brokerIds.servers() }
+        }
+        _ = try await Refusal.ofAssignment { () throws(Fault) in
+            try await topic.createPartitions(
+                count: count, assignment: assignment, validateOnly: validateOnly)
         }
         guard !validateOnly else { return }
-        try await Refusal.of { () throws(Fault) in
-            _ = try await topic.createPartitions(count: count)
-        }
         logger.info(
             "gave a topic more partitions",
             metadata: ["topic": "\(asked.name)", "partitions": "\(count)"])

@@ -51,10 +51,7 @@ extension RequestHandlers {
             return
         }
         row.numPartitions = Int32(clamping: topic.partitionCount)
-        // A topic that was only validated has no replicas yet.
-        let places = broker.leadership(of: topic.topicID, partition: 0)
-        row.replicationFactor =
-            places.map { Int16(clamping: $0.replicas.count) } ?? replicationFactor
+        row.replicationFactor = Int16(clamping: topic.replicaCount)
         row.configs = entries(of: topic).map(Self.row)
     }
 
@@ -72,14 +69,15 @@ extension RequestHandlers {
             try admin.checkIsNew()
             return admin
         }
+        let assignment = try Self.assignment(of: asked)
         let count = try partitionCount(of: asked)
         let overrides = try Self.overrides(asked.configs)
-        let topic = try await Refusal.of { () throws(Fault) in
+        let topic = try await Refusal.ofAssignment { () throws(Fault) in
             try await admin.create(
                 partitionCount: count, settings: overrides,
                 replicas: asked.replicationFactor > 0
                     ? .fixed(Int(asked.replicationFactor)) : .auto,
-                validateOnly: validateOnly)
+                assignment: assignment, validateOnly: validateOnly)
         }
         if !validateOnly {
             logger.info(
@@ -93,7 +91,6 @@ extension RequestHandlers {
     private func partitionCount(
         of asked: CreateTopicsRequest.CreatableTopic
     ) throws(Refusal) -> Int? {
-        guard asked.assignments.isEmpty else { return try assignedCount(of: asked) }
         // A server that joins does not know the others yet: the change itself waits for that.
         let isJoining = broker.servers.isEmpty && broker.serverNumber != ClusterState.founder
         let most =
@@ -116,37 +113,23 @@ extension RequestHandlers {
     /// A second server has a copy as well, but acknowledgements do not wait for it.
     var replicationFactor: Int16 { broker.servers.count < 3 ? 1 : 3 }
 
-    private func assignedCount(
+    /// The servers of each partition; `nil` if the cluster is to choose them.
+    private static func assignment(
         of asked: CreateTopicsRequest.CreatableTopic
-    ) throws(Refusal) -> Int {
+    ) throws(Refusal) -> [[UInt32]]? {
+        guard !asked.assignments.isEmpty else { return nil }
         guard asked.numPartitions == -1, asked.replicationFactor == -1 else {
             throw Refusal(
                 .invalidRequest,
                 "a request assigns replicas, or says how many partitions and replicas there are "
                     + "to be, but not both")
         }
-        let numbers = asked.assignments.map(\.partitionIndex).sorted()
-        guard zip(numbers, 0...).allSatisfy({ Int($0) == $1 }) else {
+        let rows = asked.assignments.sorted { $0.partitionIndex < $1.partitionIndex }
+        guard zip(rows, 0...).allSatisfy({ Int($0.partitionIndex) == $1 }) else {
             throw Refusal(
                 .invalidReplicaAssignment, "partitions are numbered from 0, each once")
         }
-        for assignment in asked.assignments { try checkReplicas(assignment.brokerIds) }
-        return asked.assignments.count
-    }
-
-    /// Accepts only one replica, on a server that is alone.
-    func checkReplicas(_ brokers: [Int32]) throws(Refusal) {
-        guard broker.servers.count < 2 else {
-            throw Refusal(
-                .invalidReplicaAssignment,
-                "the cluster itself chooses the servers of replicas: leave out the assignment")
-        }
-        guard brokers == [brokerID] else {
-            throw Refusal(
-                .invalidReplicaAssignment,
-                "each partition has its one replica on broker \(brokerID), "
-                    + "the only one there is")
-        }
+        return try rows.map { row throws(Refusal) in try row.brokerIds.servers() }
     }
 
     private static func overrides(

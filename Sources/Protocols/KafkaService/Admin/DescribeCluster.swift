@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import KafkaProtocol
 
 /// DescribeCluster: lists the brokers.
@@ -23,12 +24,15 @@ extension RequestHandlers {
         if request.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.scope.clusterOperations
         }
-        response.brokers = endpoints(advertised: context.advertised).map { endpoint in
+        let running = endpoints(advertised: context.advertised)
+        let fenced = request.includeFencedBrokers ? stoppedEndpoints(beside: running) : []
+        response.brokers = (running + fenced).sorted { $0.id < $1.id }.map { endpoint in
             var row = DescribeClusterResponse.DescribeClusterBroker()
             row.brokerId = endpoint.id
             row.host = endpoint.address.host
             row.port = endpoint.address.port
             row.rack = endpoint.rack
+            row.isFenced = fenced.contains { $0.id == endpoint.id }
             return row
         }
         return response

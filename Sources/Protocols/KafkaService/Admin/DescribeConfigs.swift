@@ -6,10 +6,13 @@ internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
-/// The resource types that have configurations, with Kafka's numbers.
+/// The types of resources with configurations, with Kafka's numbers.
 enum ConfigResource: Int8 {
     case topic = 2
     case broker = 4
+    case brokerLogger = 8
+    case clientMetrics = 16
+    case group = 32
 }
 
 /// DescribeConfigs: returns the configurations of topics and of this broker.
@@ -62,14 +65,15 @@ extension RequestHandlers {
             }
         case .broker:
             let broker = try context.clusterBroker(for: .describeConfigs)
-            // The broker without a name stands for cluster-wide dynamic settings, which do not
-            // exist here.
-            if name.isEmpty { return [] }
+            // The broker without a name stands for all of them.
+            if name.isEmpty { return throttleEntries(of: Throttle.allServers, broker) }
             guard name == "\(brokerID)" else {
                 throw Refusal(.invalidRequest, "this is broker \(brokerID), not \(name)")
             }
             return brokerEntries(broker, advertised: context.advertised)
-        case nil:
+        // Tools describe the settings of every group, and none has any.
+        case .group, .clientMetrics: return []
+        case .brokerLogger, nil:
             throw Refusal(.invalidRequest, "resources of type \(type) have no configurations here")
         }
     }

@@ -6,7 +6,7 @@ internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
-/// IncrementalAlterConfigs: changes or resets some settings of a topic, and keeps the others.
+/// IncrementalAlterConfigs: changes or resets some settings of a topic or a broker, and keeps the others.
 extension RequestHandlers {
     func incrementalAlterConfigs(
         _ request: IncrementalAlterConfigsRequest, _ context: RequestContext
@@ -24,8 +24,8 @@ extension RequestHandlers {
                 try check(target, repeated: repeated, configs: asked.configs.map(\.name))
                 let change = try change(of: target.name, asked.configs, in: context.scope)
                 try await configure(
-                    target.name, set: change.set, reset: change.reset, replacesAll: false,
-                    validateOnly: request.validateOnly, in: context.scope)
+                    target, set: change.set, reset: change.reset, replacesAll: false,
+                    validateOnly: request.validateOnly, in: context)
             } catch {
                 row.errorCode = error.code
                 row.errorMessage = error.message

@@ -43,9 +43,7 @@ extension RequestHandlers {
         var row = ListPartitionReassignmentsResponse.OngoingPartitionReassignment()
         row.partitionIndex = number
         row.replicas = brokers { _ in true }
-        row.addingReplicas = brokers {
-            $0.role != .leaving && $0.assignment == placement.assignment
-        }
+        row.addingReplicas = placement.arriving.map { Int32(clamping: $0) }
         row.removingReplicas = brokers { $0.role == .leaving }
         return row
     }

@@ -36,9 +36,35 @@ struct Refusal: Error, Equatable {
         do throws(Fault) { return try await body() } catch { throw Refusal(error) }
     }
 
+    /// Runs a change that names servers for replicas, and converts its fault to a refusal.
+    static func ofAssignment<Value>(
+        _ body: () async throws(Fault) -> Value
+    ) async throws(Refusal) -> Value {
+        do throws(Fault) {
+            return try await body()
+        } catch {
+            var refusal = Refusal(error)
+            if error.code == .invalidArgument || error.code == .memberNotFound {
+                refusal.code = .invalidReplicaAssignment
+            }
+            throw refusal
+        }
+    }
+
     /// The refusal of a row whose name appears more than once in the request.
     static func twice(_ what: String, _ name: String) -> Refusal {
         Refusal(.invalidRequest, "the \(what) \(name) stands in this request more than once")
+    }
+}
+
+extension [Int32] {
+    /// Converts the brokers of a replica assignment to the numbers of servers.
+    func servers() throws(Refusal) -> [UInt32] {
+        let servers = compactMap { UInt32(exactly: $0) }
+        guard !isEmpty, servers.count == count else {
+            throw Refusal(.invalidReplicaAssignment, "\(self) are no brokers")
+        }
+        return servers
     }
 }
 

@@ -8,6 +8,7 @@ internal import GroupCore
 extension RequestHandlers {
     /// The topic settings that Kafka's clients see as configurations, sorted by name.
     private static let topicSettings = TopicSettingDefinition.all.filter { $0.role != .placement }
+    private static let insyncName = "min.insync.replicas"
 
     /// The configurations of a topic, sorted by name.
     func entries(of topic: TopicDescription) -> [ConfigEntry] {
@@ -17,17 +18,20 @@ extension RequestHandlers {
         let defaults = broker.topicDefaults.settings
         return Self.topicSettings.compactMap { definition in
             let name = definition.name
-            var synonyms = brokerSynonyms(of: definition, defaults)
+            var synonyms = brokerSynonyms(of: definition, defaults, voterCount: topic.voterCount)
+            let original = synonyms.first?.value
             if let value = own[name] {
                 synonyms.insert(
                     ConfigEntry.Synonym(name: name, value: value, source: .topic), at: 0)
             }
             guard let acting = synonyms.first else { return nil }
             // Differs from the defaults while retention is suspended.
-            let value = topic.settings.first { $0.name == name }?.value ?? acting.value
+            let present = topic.settings.first { $0.name == name }?.value
+            // A majority acknowledges each record, whichever smaller number the topic states.
+            let value = (name == Self.insyncName ? original : present) ?? acting.value
             return ConfigEntry(
                 name: name, value: value, source: acting.source, kind: definition.kafkaType,
-                isReadOnly: definition.role == .compatibility,
+                isReadOnly: definition.isFixed || !definition.isInKafka,
                 documentation: definition.description,
                 synonyms: synonyms)
         }
@@ -35,10 +39,11 @@ extension RequestHandlers {
 
     /// The broker's values for a topic setting: the configured default, then the built-in one.
     private func brokerSynonyms(
-        of definition: TopicSettingDefinition, _ defaults: TopicSettings
+        of definition: TopicSettingDefinition, _ defaults: TopicSettings, voterCount: Int
     ) -> [ConfigEntry.Synonym] {
-        let original = definition.defaultValue
-        let value = defaults.value(of: definition.name) ?? original
+        let majority = definition.name == Self.insyncName ? "\(voterCount / 2 + 1)" : nil
+        let original = majority ?? definition.defaultValue
+        let value = majority ?? defaults.value(of: definition.name) ?? original
         let fallback = ConfigEntry.Synonym(
             name: definition.brokerName, value: original, source: .default)
         guard value != original else { return [fallback] }
@@ -52,7 +57,8 @@ extension RequestHandlers {
     func brokerEntries(_ broker: Broker, advertised: KafkaSettings.Address) -> [ConfigEntry] {
         let defaults = broker.topicDefaults.settings
         let topics = Self.topicSettings.compactMap { definition in
-            let synonyms = brokerSynonyms(of: definition, defaults)
+            let synonyms = brokerSynonyms(
+                of: definition, defaults, voterCount: Int(replicationFactor))
             return synonyms.first.map { acting in
                 ConfigEntry(
                     name: acting.name, value: acting.value, source: acting.source,
@@ -60,7 +66,10 @@ extension RequestHandlers {
                     documentation: definition.description, synonyms: synonyms)
             }
         }
-        return (topics + ownBrokerEntries(broker, advertised)).sorted { $0.name < $1.name }
+        let throttles = throttleEntries(of: broker.serverNumber, broker)
+        return (topics + throttles + ownBrokerEntries(broker, advertised)).sorted {
+            $0.name < $1.name
+        }
     }
 
     private func ownBrokerEntries(

@@ -74,6 +74,17 @@ extension RequestHandlers {
                 id: Int32(clamping: server.number), address: address, rack: server.kafkaRack)
         }
     }
+
+    /// The other servers of the cluster at their last addresses: Kafka's fenced brokers.
+    func stoppedEndpoints(beside running: [Endpoint]) -> [Endpoint] {
+        broker.servers.compactMap { server in
+            let id = Int32(clamping: server.number)
+            guard !running.contains(where: { $0.id == id }),
+                let address = KafkaSettings.Address(server.kafkaAddress)
+            else { return nil }
+            return Endpoint(id: id, address: address, rack: server.kafkaRack)
+        }
+    }
 }
 
 extension ServerDescription {

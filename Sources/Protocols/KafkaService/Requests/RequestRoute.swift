@@ -55,6 +55,9 @@ struct RequestRoute: Sendable {
         case .describeConfigs: task { $0.describeConfigs }
         case .alterConfigs: task { $0.alterConfigs }
         case .incrementalAlterConfigs: task { $0.incrementalAlterConfigs }
+        case .listConfigResources: task { $0.listConfigResources }
+        case .unregisterBroker: task { $0.unregisterBroker }
+        case .alterReplicaLogDirs: task { $0.alterReplicaLogDirs }
         case .describeCluster: task { $0.describeCluster }
         case .describeTopicPartitions: task { $0.describeTopicPartitions }
         case .describeLogDirs: task { $0.describeLogDirs }

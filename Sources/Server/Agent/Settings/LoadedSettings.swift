@@ -16,6 +16,16 @@ public struct LoadedSettings: Sendable, Equatable {
         /// The source of the value.
         public var source: SettingSource
     }
+
+    /// Lowers the default of `limits.record` to a small `limits.queue`, which must hold a record.
+    mutating func fitRecordLimitToQueue() {
+        guard let place = entries.firstIndex(where: { $0.key == "limits.record" }),
+            entries[place].source == .defaults
+        else { return }
+        let limits = settings.limits
+        settings.limits.recordBytes = min(limits.recordBytes, max(limits.queueBytes, 4 << 20))
+        entries[place].value = SettingText.text(bytes: settings.limits.recordBytes)
+    }
 }
 
 /// The source of a setting's value.

@@ -67,18 +67,22 @@ struct SettingDefinition: Sendable {
     }
 
     /// The key for the default of a topic setting.
+    ///
+    /// It takes no value that needs a feature level: a founder records its defaults at level 0.
     init(defaultOf topic: TopicSettingDefinition, key: String, note: String) {
         self.key = key
-        range = topic.range
+        let range = topic.earlierRange ?? topic.range
+        self.range = range
         about = "\(topic.description) \(note)"
         (isSecret, takesList, isPath) = (false, false, false)
         read = { topic.readableValue(in: $0.topicDefaults) }
         copy = { $1.topicDefaults = $0.topicDefaults }
         write = { (text, settings) throws(Mismatch) in
+            guard topic.featureLevel(of: text) == 0 else { throw Mismatch(expected: range) }
             do throws(Fault) {
                 try settings.topicDefaults.set(topic.name, to: text)
             } catch {
-                throw Mismatch(expected: topic.range)
+                throw Mismatch(expected: range)
             }
         }
     }

@@ -198,7 +198,7 @@ public struct DiskSettings: Sendable, Equatable {
 /// Limits for clients.
 public struct LimitSettings: Sendable, Equatable {
     /// The largest record or batch that a request may carry, in bytes.
-    public var recordBytes = 4 << 20
+    public var recordBytes = 16 << 20
     /// Bytes that may wait to be written in one partition.
     public var queueBytes = 32 << 20
     /// The most calls at a time on one connection.

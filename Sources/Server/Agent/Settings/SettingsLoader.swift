@@ -110,7 +110,8 @@ public struct SettingsLoader: Sendable {
             let value = definition.isSecret ? "***" : definition.read(settings)
             entries.append(.init(key: definition.key, value: value, source: source))
         }
-        let loaded = LoadedSettings(settings: settings, entries: entries)
+        var loaded = LoadedSettings(settings: settings, entries: entries)
+        loaded.fitRecordLimitToQueue()
         // Check the rules between values only if each value is valid by itself.
         return (loaded, faults.isEmpty ? SettingsRules.broken(in: loaded) : faults)
     }

@@ -101,22 +101,44 @@ public enum SettingsReference {
             "gives it a value. A standalone server takes the defaults from its `topics.default.*`. A cluster",
             "records those of its founder, and `cordwood topic defaults` changes them. Values are stored and",
             "reported as plain numbers: bytes, and milliseconds.",
-        ] + table(of: all.filter { $0.role != .compatibility }) + [
+        ] + table(of: all.filter(\.hasEffect)) + ignoredLines + fixedLines
+    }
+
+    private static var ignoredLines: [String] {
+        [
             "",
-            "The following settings of Kafka have no effect. They are accepted so that topic definitions need",
-            "no changes.",
-        ] + table(of: all.filter { $0.role == .compatibility })
+            "The following settings tune Kafka's internals and have no effect. They are stored and reported, so",
+            "that topic definitions need no changes.",
+        ] + table(of: TopicSettingDefinition.all.filter { !$0.hasEffect && !$0.isFixed })
+    }
+
+    private static var fixedLines: [String] {
+        [
+            "",
+            "The following settings of Kafka take only their default, since other values promise what the server",
+            "does not do.",
+        ] + table(of: TopicSettingDefinition.all.filter(\.isFixed))
     }
 
     private static func table(of definitions: [TopicSettingDefinition]) -> [String] {
         ["", "| setting | takes | default | description |", "| --- | --- | --- | --- |"]
             + definitions.map { definition in
-                let value = definition.readableValue(in: TopicSettings())
-                let level = definition.featureLevel
+                let value =
+                    definition.defaultValue == "\(Int64.max)"
+                    ? definition.defaultValue : definition.readableValue(in: TopicSettings())
                 return "| `\(definition.name)` | \(definition.range) | "
                     + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.description)"
-                    + "\(level == 0 ? "" : " Needs feature level \(level).") |"
+                    + "\(levelNote(of: definition)) |"
             }
+    }
+
+    private static func levelNote(of definition: TopicSettingDefinition) -> String {
+        let level = definition.featureLevel
+        guard level > 0 else { return "" }
+        guard let earlier = definition.earlierRange else { return " Needs feature level \(level)." }
+        return definition.role == .compatibility
+            ? " Values other than the default need feature level \(level)."
+            : " Below feature level \(level): \(earlier)."
     }
 
     /// The parts of a key by nesting level; a topic's settings keep Kafka's names with their dots.

@@ -102,7 +102,8 @@ extension SettingsTable {
             "limits.record", \.limits.recordBytes, in: (1 << 10)...(64 << 20),
             about: """
                 The largest record or batch that a request may carry, whatever the topic allows. \
-                A message may have 64 KiB more.
+                A message may have 64 KiB more. If limits.queue is less than the default, the \
+                default is limits.queue, but at least 4MiB.
                 """),
         .size(
             "limits.queue", \.limits.queueBytes, in: (1 << 16)...(4 << 30),

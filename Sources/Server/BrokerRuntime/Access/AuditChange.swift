@@ -120,6 +120,15 @@ public struct AuditChange: Sendable {
         AuditChange(configureTopic(set: set, reset: reset).items) { "topic defaults: \($0)" }
     }
 
+    /// Sets and resets settings of a server, or those of all servers if the name is empty.
+    public static func configureServer(
+        _ name: String, set: [String: String], reset: [String], replacesAll: Bool
+    ) -> AuditChange {
+        AuditChange(configureTopic(set: set, reset: reset, replacesAll: replacesAll).items) {
+            "\(name.isEmpty ? "all servers" : "server \(name)"): \($0)"
+        }
+    }
+
     /// Deletes a topic.
     public static let deleteTopic = AuditChange("delete topic")
 
@@ -183,7 +192,9 @@ public struct AuditChange: Sendable {
     ///
     /// The value of an unknown one is hidden, since it could be a secret.
     private static func fields(of settings: [String: String]) -> [(String, String?)] {
-        let known = TopicDefaults.names + TopicSettings.facts.map(\.name) + ["replicas"]
+        let known =
+            TopicDefaults.names + TopicSettings.facts.map(\.name) + ["replicas"]
+            + Throttle.Kind.allCases.map(\.name)
         return settings.sorted { $0.key < $1.key }.map {
             ($0.key, known.contains($0.key) ? $0.value : "***")
         }

@@ -3,6 +3,7 @@
 internal import AccessCore
 public import Callers
 public import ClusterCore
+internal import ControlCore
 public import Faults
 public import Meters
 public import Records
@@ -92,6 +93,13 @@ public struct GuardedBroker: Sendable {
 
     /// The topic defaults that act on this server.
     public var topicDefaults: TopicDefaults { broker.topicDefaults }
+
+    /// The feature level that the cluster uses; the highest permitted one without a cluster.
+    public var featureLevel: UInt16 {
+        broker.layout.hasPeers
+            ? broker.clusterState.featureLevel
+            : min(ClusterState.knownLevel, settings.featureLevelMax)
+    }
 
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }

@@ -93,6 +93,31 @@ public struct ClusterAdmin: Sendable {
         return await access.refuseKey(ofRemoved: number, in: survey)
     }
 
+    /// Drains a stopped server and removes it, as Kafka's tools unregister a broker.
+    ///
+    /// - Throws: ``Faults/ErrorCode/memberNotFound``; ``Faults/ErrorCode/invalidArgument`` for a
+    ///   running server that is not drained, and if too few servers would be left;
+    ///   ``Faults/ErrorCode/deadlineExceeded`` if the drain, which goes on, takes over 20 s.
+    public func unregisterServer(_ number: UInt32) async throws(Fault) {
+        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
+            try node.servers.drainStopped(number, then: completion)
+        }
+        _ = try await removeServerAndKey(number)
+        await control.awaitEffect()
+    }
+
+    /// Sets throttles, and removes those without a limit; returns once they act.
+    ///
+    /// - Throws: ``Faults/ErrorCode/memberNotFound``; ``Faults/ErrorCode/invalidSetting`` below
+    ///   ``ClusterCore/ClusterState/settingsLevel``.
+    public func setThrottles(_ changes: [Throttle], validateOnly: Bool = false) async throws(Fault)
+    {
+        try await control.request {
+            $0.throttles.set(changes, validateOnly: validateOnly, then: $1)
+        }
+        if !validateOnly { await control.awaitEffect() }
+    }
+
     /// Moves a partition to other servers; returns once that is recorded.
     ///
     /// The new replicas receive the records first, and then replace the others. The partition takes
@@ -102,16 +127,28 @@ public struct ClusterAdmin: Sendable {
     ///   - topic: The topic's name.
     ///   - number: The partition's number.
     ///   - servers: The servers that should have the replicas, as many as there are now; the first
-    ///     one should lead. The topic's setting `replicas` changes their number.
+    ///     one should lead.
+    ///   - mayResize: Whether another number of servers is accepted. The partition keeps it until the
+    ///     topic's setting `replicas` is changed.
     /// - Throws: ``Faults/ErrorCode/topicNotFound``, ``Faults/ErrorCode/partitionNotFound``;
     ///   ``Faults/ErrorCode/memberNotFound`` for a number that no server has;
     ///   ``Faults/ErrorCode/invalidArgument`` for another number of servers, for a server that is
     ///   named twice, for one that takes no new replicas, and for a worse spread over racks.
     public func movePartition(
-        _ topic: String, _ number: Int, to servers: [UInt32]
+        _ topic: String, _ number: Int, to servers: [UInt32], mayResize: Bool = false
     ) async throws(Fault) {
-        try await control.request { $0.servers.move(topic, number, to: servers, then: $1) }
+        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
+            try node.moves.move(topic, number, to: servers, mayResize: mayResize, then: completion)
+        }
     }
+
+    /// Takes back the moves of a partition that are not complete, if there are any.
+    public func cancelMove(of topic: String, _ number: Int) async throws(Fault) {
+        try await control.request { $0.moves.cancel(topic, number, then: $1) }
+    }
+
+    /// Returns once the other servers know the changes until now, or after a second.
+    public func awaitEffect() async { await control.awaitEffect() }
 
     /// Moves replicas so that the servers have even numbers of replicas and bytes.
     ///

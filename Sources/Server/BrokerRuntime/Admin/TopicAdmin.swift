@@ -29,12 +29,14 @@ public struct TopicAdmin: Sendable {
     ///   - partitionCount: 1 to 1024; the default when `nil`.
     ///   - settings: Overrides of the defaults.
     ///   - replicas: The number of replicas of each partition, unless `settings` has `replicas`.
+    ///   - assignment: The servers of each partition, in place of both counts; the first should lead.
     ///   - validateOnly: Check everything and create nothing.
     ///   - isInternal: Whether the server creates the topic for its own use. The name must then
     ///     begin with ``ClusterCore/TopicName/internalPrefix``, which users cannot choose.
     public func createTopic(
         _ name: String, partitionCount: Int?, settings: [String: String],
-        replicas: ReplicaCount = .auto, validateOnly: Bool = false, isInternal: Bool = false
+        replicas: ReplicaCount = .auto, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
+        isInternal: Bool = false
     ) async throws(Fault) -> TopicDescription {
         try TopicName.check(name)
         guard TopicName.isInternal(name) == isInternal else {
@@ -46,6 +48,7 @@ public struct TopicAdmin: Sendable {
         let topic: AppliedTopic = try await control.request { node, completion throws(Fault) in
             try node.topics.create(
                 name, partitionCount: partitionCount, settings: .init(settings), replicas: replicas,
+                assignment: assignment,
                 validateOnly: validateOnly, then: completion)
         }
         if !validateOnly { try await awaitLeadersAndEffect(of: topic) }
@@ -58,12 +61,15 @@ public struct TopicAdmin: Sendable {
     ///
     /// - Parameters:
     ///   - count: The new total, up to 1024.
+    ///   - assignment: The servers of each new partition; the first should lead.
     ///   - validateOnly: Check everything and change nothing.
     public func createPartitions(
-        _ name: String, count: Int, validateOnly: Bool = false
+        _ name: String, count: Int, assignment: [[UInt32]]? = nil, validateOnly: Bool = false
     ) async throws(Fault) -> TopicDescription {
         let topic: AppliedTopic = try await control.request { node, completion throws(Fault) in
-            try node.topics.grow(name, to: count, validateOnly: validateOnly, then: completion)
+            try node.topics.grow(
+                name, to: count, assignment: assignment, validateOnly: validateOnly,
+                then: completion)
         }
         if !validateOnly { try await awaitLeadersAndEffect(of: topic) }
         return TopicDescription(topic)

@@ -23,18 +23,20 @@ public struct TopicHandle: Sendable {
     /// Creates the topic.
     public func create(
         partitionCount: Int?, settings: [String: String], replicas: ReplicaCount = .auto,
-        validateOnly: Bool = false
+        assignment: [[UInt32]]? = nil, validateOnly: Bool = false
     ) async throws(Fault) -> TopicDescription {
         try await admin.createTopic(
             name, partitionCount: partitionCount, settings: settings, replicas: replicas,
+            assignment: assignment,
             validateOnly: validateOnly)
     }
 
     /// Adds partitions, up to a new total.
     public func createPartitions(
-        count: Int, validateOnly: Bool = false
+        count: Int, assignment: [[UInt32]]? = nil, validateOnly: Bool = false
     ) async throws(Fault) -> TopicDescription {
-        try await admin.createPartitions(name, count: count, validateOnly: validateOnly)
+        try await admin.createPartitions(
+            name, count: count, assignment: assignment, validateOnly: validateOnly)
     }
 
     /// Changes settings.

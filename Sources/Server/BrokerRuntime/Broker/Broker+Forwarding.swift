@@ -142,9 +142,10 @@ extension Broker {
     }
 
     /// Changes the limit for the bytes a second that are sent to replicas that are being built or are
-    /// far behind.
+    /// far behind; a ``ClusterCore/Throttle`` takes precedence.
     public func setCopyRate(_ bytesPerSecond: Int) {
-        replicas.perform(.host(.setCopyRate(bytesPerSecond: bytesPerSecond)))
+        // A closed broker copies nothing.
+        _ = control.queue.push(.request { $0.throttles.configure(bytesPerSecond: bytesPerSecond) })
     }
 
     // MARK: Access

@@ -80,6 +80,7 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.topicDefaults = configuredDefaults
         settings.messageBytesLimit = messageBytesLimit
         settings.replaceAfterMilliseconds = replaceAfterMilliseconds
+        settings.copyBytesPerSecond = copyBytesPerSecond
         settings.metadataSnapshotBytes = metadataSnapshotBytes
         settings.featureLevelMax = featureLevelMax
         settings.enforcesAccessIfNew = administrators != Administrators.none

@@ -155,5 +155,9 @@ extension TopicDescription {
                     name: name, value: settings.value(of: name) ?? own[name] ?? "",
                     isSet: own[name] != nil)
             })
+        replicaCount = topic.placements.first?.wanted.servers.count ?? 1
+        voterCount = topic.placements.reduce(1) { most, placement in
+            max(most, placement.replicas.count { $0.role == .voter })
+        }
     }
 }

@@ -9,8 +9,12 @@ public struct TopicDescription: Sendable, Equatable {
     public var partitionCount: Int
     /// Whether the topic belongs to the server; users may only read it.
     public var isInternal: Bool
-    /// All effective settings by name, defaults included, and the fixed settings that were stated.
+    /// All effective settings by name, defaults included, and the other settings of Kafka that were stated.
     public var settings: [SettingDescription]
+    /// The number of replicas of the first partition: Kafka's replication factor.
+    package var replicaCount = 1
+    /// The most voters that a partition has.
+    package var voterCount = 1
 
     package init(
         name: String, topicID: TopicID, partitionCount: Int, isInternal: Bool,

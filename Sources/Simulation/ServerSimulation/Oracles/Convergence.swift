@@ -59,7 +59,7 @@ struct Convergence {
                     && members.learners.map(\.server).sorted()
                         == placement.wanted.learners.sorted(),
                 "\(name) has the members \(members), not \(placement.wanted)")
-            try checkVoters(placement.wanted.voters, of: name, topic)
+            try checkVoters(of: placement, name, topic)
         }
         for process in processes {
             try checkReplicas(of: process)
@@ -137,9 +137,11 @@ struct Convergence {
     }
 
     private func checkVoters(
-        _ voters: [UInt32], of name: String, _ topic: ClusterState.Topic
+        of placement: Placement, _ name: String, _ topic: ClusterState.Topic
     ) throws(Difference) {
-        guard case .fixed(let count) = topic.replicaCount, state.clusterID != nil else {
+        let voters = placement.wanted.voters
+        guard case .fixed(let count) = topic.replicaCount(of: placement), state.clusterID != nil
+        else {
             return try checkVoters(voters, of: name, most: topic.id == GroupsTopic.id ? 5 : 3)
         }
         try expect(

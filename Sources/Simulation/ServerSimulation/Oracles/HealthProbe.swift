@@ -84,7 +84,7 @@ struct HealthProbe {
             + state.topics.flatMap { topic in
                 topic.placements.indices.filter {
                     topic.placements[$0].wanted.voters.count >= 3
-                        || (topic.replicaCount == .auto && growsToThree)
+                        || (topic.replicaCount(of: topic.placements[$0]) == .auto && growsToThree)
                 }
                 .map { GroupID(topic: topic.id, partition: $0) }
             }

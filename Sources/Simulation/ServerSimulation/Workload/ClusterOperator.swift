@@ -31,16 +31,18 @@ final class ClusterOperator {
 
     // MARK: Replicas
 
-    func move(_ random: inout SplitMix64) {
+    func move(_ random: inout SplitMix64, mayResize: Bool) {
         guard !state.topics.isEmpty, state.servers.count > 1 else { return }
         let topic = random.pick(
             state.topics.flatMap { $0.id == GroupsTopic.id ? [$0] : [$0, $0, $0] })
         let number = random.pick(0...(topic.partitionCount - 1))
-        let servers = Array(
-            state.servers.map(\.number).shuffled(using: &random)
-                .prefix(topic.placements[number].wanted.servers.count))
-        world.request("move \(topic.name)-\(number) to \(servers)", &random) { node, done in
-            node.servers.move(topic.name, number, to: servers, then: done)
+        let count =
+            mayResize && topic.id != GroupsTopic.id
+            ? random.pick(1...state.servers.count) : topic.placements[number].wanted.servers.count
+        let servers = Array(state.servers.map(\.number).shuffled(using: &random).prefix(count))
+        world.request("move \(topic.name)-\(number) to \(servers)", &random) {
+            node, done throws(Fault) in
+            try node.moves.move(topic.name, number, to: servers, mayResize: mayResize, then: done)
         }
     }
 

@@ -90,7 +90,9 @@ struct ServersRun {
         case .setDefaults: topics.setDefaults()
         case .recreate: topics.recreate()
         case .addPartitions: topics.addPartitions()
-        case .move: cluster.move(&random)
+        case .move:
+            // By the seed and not by a draw, so that the runs of the other seeds stay as they are.
+            cluster.move(&random, mayResize: seed % 7 == 3 && !world.plan.repairs.damagesFiles)
         case .balance: cluster.balance(&random)
         case .drain: cluster.setMode(.draining, &random)
         case .maintenance: cluster.setMode(.maintenance, &random)

@@ -78,6 +78,18 @@ struct EventBytesTests {
             .topic(.configure(id: id, set: [override], reset: ["a"])),
             "0124" + idBytes + settings + "00000001" + "000161"
         ),
+        (
+            .topic(.reassign(id: id, partition: 1, assignment: 2, ReplicaSet(voters: [3]))),
+            "0127" + idBytes + "00000001" + "00000002" + "0000000100000003" + "00000000"
+        ),
+        (
+            .server(
+                .setThrottles([
+                    Throttle(server: 2, kind: .leader, bytesPerSecond: 258),
+                    Throttle(server: 0, kind: .follower, bytesPerSecond: nil),
+                ])),
+            "0119" + "00000002" + "000000020101" + "0000000000000102" + "000000000200"
+        ),
         (.topic(.setDefaults([override])), "0125" + settings),
         (.topic(.delete(id: id, lastTerm: 258)), "0126" + idBytes + "0000000000000102"),
         (

@@ -62,7 +62,7 @@ struct TopicDefaultsTests {
 
     @Test(
         "an unsupported setting keeps the others and suspends retention",
-        arguments: [("a.future.setting", "1"), ("cleanup.policy", "compact"), ("segment.ms", "1")])
+        arguments: [("a.future.setting", "1"), ("cleanup.policy", "compact"), ("segment.ms", "0")])
     func unsupported(name: String, value: String) {
         var topic = Self.topic(["max.message.bytes": "2048", "retention.bytes": "10"])
         topic.overrides.insert(TopicOverride(name: name, value: value), at: 0)

@@ -16,6 +16,8 @@ struct TopicSettingDefinitionTests {
             ("durability", "Interval(1s)", "interval(1000)"), ("replicas", "3.0", "3"),
             ("replicas", "AUTO", "auto"), ("min.insync.replicas", "+2", "2"),
             ("delete.retention.ms", "8.64e+07", "86400000"), ("preallocate", "False", "false"),
+            ("preallocate", "TRUE", "true"), ("min.cleanable.dirty.ratio", "0.50", "0.5"),
+            ("leader.replication.throttled.replicas", "0:1, 0:2", "0:1,0:2"),
         ])
     func plain(_ name: String, _ text: String, _ plain: String) throws {
         let (typed, stored) = (
@@ -35,6 +37,7 @@ struct TopicSettingDefinitionTests {
             TopicOverride(name: "retention.ms", value: "1.5"),
             TopicOverride(name: "retention.ms", value: "2Gi"),
             TopicOverride(name: "colour", value: "1e3"),
+            TopicOverride(name: "leader.replication.throttled.replicas", value: "0:1,*"),
         ]
         #expect(TopicSettingDefinition.normalized(overrides) == overrides)
         for override in overrides {
@@ -61,10 +64,10 @@ struct TopicSettingDefinitionTests {
         for definition in TopicSettingDefinition.all {
             var values = [definition.defaultValue]
             switch definition.values {
-            case .size(let range), .duration(let range), .count(let range, _):
+            case .size(let range), .duration(let range), .count(let range, _), .number(let range):
                 values += ["\(range.lowerBound)", "\(range.upperBound)"]
             case .words(let words): values += words
-            case .durability, .fixed: break
+            case .text, .replicas, .durability, .fixed: break
             }
             for value in values {
                 var settings = TopicSettings()
@@ -83,9 +86,40 @@ struct TopicSettingDefinitionTests {
     func featureLevel() throws {
         let later = TopicSettingDefinition(
             "later", .count(1...2), .number(\.segmentBytes), kafka: .int, featureLevel: 4, "Later.")
-        try later.check(featureLevel: 4)
-        let fault = #expect(throws: Fault.self) { try later.check(featureLevel: 3) }
+        try later.check("1", featureLevel: 4)
+        let fault = #expect(throws: Fault.self) { try later.check("1", featureLevel: 3) }
         #expect(fault?.message == "later needs feature level 4, and the cluster has 3")
         try TopicSettingDefinition.check(TopicDefaults().entries, featureLevel: 0)
+        try TopicSettingDefinition.check(TopicSettings.facts, featureLevel: 0)
+    }
+
+    @Test(
+        "needs a feature level only for the values that earlier releases refuse",
+        arguments: [
+            ("segment.ms", "1s", "500"), ("preallocate", "False", "true"),
+            ("flush.ms", "9.223372036854776e+18", "1000"),
+            ("follower.replication.throttled.replicas", "", "*"),
+        ])
+    func levelOfValue(_ name: String, _ earlier: String, _ later: String) throws {
+        let definition = try #require(TopicSettingDefinition.named(name))
+        #expect(definition.featureLevel(of: earlier) == 0)
+        #expect(definition.featureLevel(of: later) == ClusterState.settingsLevel)
+    }
+
+    @Test(
+        "syncs at least as often as flush.ms and flush.messages ask",
+        arguments: [
+            ("os", "flush.messages", "1000", "fsync"), ("os", "flush.ms", "0", "fsync"),
+            ("os", "flush.ms", "500", "interval(500)"), ("fsync", "flush.ms", "500", "fsync"),
+            ("interval(100)", "flush.ms", "500", "interval(100)"),
+            ("os", "flush.ms", "\(Int64.max)", "os"),
+        ])
+    func flush(_ durability: String, _ name: String, _ value: String, _ acting: String) {
+        var settings = EffectiveSettings(TopicSettings())
+        settings.apply([
+            TopicOverride(name: "durability", value: durability),
+            TopicOverride(name: name, value: value),
+        ])
+        #expect(settings.values.durability.text == acting)
     }
 }

@@ -8,6 +8,7 @@ Of each message and version there are two: one in which every field has a value 
 in which as much as can be is null or empty.
 """
 
+import datetime
 import importlib
 import io
 import pathlib
@@ -21,6 +22,7 @@ import kafka.protocol
 import kafka.protocol.schemas
 import kio.index
 import kio.serial
+from kio.schema.errors import ErrorCode
 
 HERE = pathlib.Path(__file__).parent
 SCHEMAS = HERE.parents[3] / "schemas" / "kafka"
@@ -167,12 +169,35 @@ def check_with_kio(key, version, kind, encoded):
     assert size == len(encoded) and again.getvalue() == encoded, (key, version, kind)
 
 
+def unregister_broker():
+    """The blocks of the one request that kafka-python does not know, written by kio."""
+    request, response = kio.index.load_request_schema(64, 0), kio.index.load_response_schema(64, 0)
+    messages = {
+        "request 0 full": (request(broker_id=7), "{brokerId: 7}"),
+        "request 0 least": (request(broker_id=0), "{}"),
+        "response 0 full": (
+            response(throttle_time=datetime.timedelta(seconds=2), error_code=ErrorCode(102),
+                     error_message="gone"),
+            '{throttleTimeMs: 2000, errorCode: 102, errorMessage: "gone"}'),
+        "response 0 least": (
+            response(throttle_time=datetime.timedelta(), error_code=ErrorCode(0),
+                     error_message=None), "{errorMessage: null}"),
+    }
+    for title, (value, shown) in messages.items():
+        encoded = io.BytesIO()
+        kio.serial.entity_writer(type(value))(encoded, value)
+        yield f"{title}\n{shown}\n{encoded.getvalue().hex()}\n"
+
+
 def main():
     classes = message_classes()
     for path in sorted(SCHEMAS.glob("*.txt")):
         text = path.read_text()
         api, key = re.search(r"^api (\w+) (\d+)$", text, re.M).groups()
         first, _, last = re.search(r"^versions ([\d-]+)$", text, re.M)[1].partition("-")
+        if api == "UnregisterBroker":
+            (HERE / f"{api}.txt").write_text("\n".join(unregister_broker()))
+            continue
         blocks = []
         for kind in ("request", "response"):
             message = classes[api + kind.capitalize()]

@@ -182,7 +182,7 @@ struct AlterConfigsTests {
             ], version: version, on: fixture)
         #expect(
             response.responses.map(\.errorCode) == [
-                .none, .invalidConfig, .unknownTopicOrPartition, .invalidRequest, .invalidRequest,
+                .none, .invalidConfig, .unknownTopicOrPartition, .none, .invalidRequest,
                 .invalidRequest, .invalidRequest,
             ])
         #expect(response.responses.map(\.resourceName) == ["a", "b", "gone", "1", "c", "c", "b b"])
@@ -245,6 +245,21 @@ struct AlterConfigsTests {
         #expect(response.responses.map(\.resourceName) == rows.map(\.1))
         #expect(response.responses.allSatisfy { $0.errorMessage != nil })
         #expect(try overrides(fixture) == ["retention.ms=60000"])
+        await fixture.broker.close()
+    }
+
+    @Test("below the feature level, removes throttles and refuses what would have to be stored")
+    func heldLevel() async throws {
+        let fixture = try AdminFixture { $0.featureLevelMax = ClusterState.epochLevel }
+        _ = try await fixture.makeTopic("a")
+        let (rate, list) = (Throttle.Kind.leader.name, "leader.replication.throttled.replicas")
+        let removal = try await change(
+            [(4, "1", [(rate, 1, nil)]), (2, "a", [(list, 1, nil)])], on: fixture)
+        #expect(removal.responses.map(\.errorCode) == [.none, .none])
+        let setting = try await change(
+            [(4, "1", [(rate, 0, "100000")]), (2, "a", [(list, 0, "0:1")])], on: fixture)
+        #expect(setting.responses.map(\.errorCode) == [.invalidConfig, .invalidConfig])
+        #expect(setting.responses.allSatisfy { $0.errorMessage?.contains("level 5") == true })
         await fixture.broker.close()
     }
 

@@ -172,7 +172,7 @@ struct ClusterTests {
         request.topics = [
             CreateTopicsTests.topic("a", partitions: 1, replicas: 1),
             CreateTopicsTests.topic("b", partitions: 1, replicas: 3),
-            CreateTopicsTests.topic("c", assignments: [(0, [1])]),
+            CreateTopicsTests.topic("c", assignments: [(0, [1]), (1, [1, 2])]),
         ]
         request.validateOnly = true
         let response = try await fixture.call(request, version: 7) { $0.createTopics }

@@ -30,7 +30,8 @@ enum RequestSamples {
             .alterConfigs, .incrementalAlterConfigs, .describeTopicPartitions:
             try await askForTopic(key, &session)
         case .describeLogDirs, .electLeaders, .alterPartitionReassignments,
-            .listPartitionReassignments, .describeQuorum, .describeCluster:
+            .listPartitionReassignments, .describeQuorum, .describeCluster, .listConfigResources,
+            .unregisterBroker, .alterReplicaLogDirs:
             try await askForCluster(key, &session)
         }
     }
@@ -231,6 +232,16 @@ enum RequestSamples {
         }
     }
 
+    private static var directoryRequest: AlterReplicaLogDirsRequest {
+        var row = AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic()
+        (row.name, row.partitions) = (topic, [0])
+        var directory = AlterReplicaLogDirsRequest.AlterReplicaLogDir()
+        directory.topics = [row]
+        var request = AlterReplicaLogDirsRequest()
+        request.dirs = [directory]
+        return request
+    }
+
     private static func askForCluster(
         _ key: ApiKey, _ session: inout Session
     ) async throws -> KafkaErrorCode {
@@ -250,6 +261,19 @@ enum RequestSamples {
         case .listPartitionReassignments:
             try await ask(key, &session, ListPartitionReassignmentsRequest()) {
                 (response: ListPartitionReassignmentsResponse) in response.errorCode
+            }
+        case .listConfigResources:
+            try await ask(key, &session, ListConfigResourcesRequest()) {
+                (response: ListConfigResourcesResponse) in response.errorCode
+            }
+        case .unregisterBroker:
+            try await ask(key, &session, UnregisterBrokerRequest()) {
+                (response: UnregisterBrokerResponse) in response.errorCode
+            }
+        case .alterReplicaLogDirs:
+            try await ask(key, &session, directoryRequest) {
+                (response: AlterReplicaLogDirsResponse) in
+                response.results.first?.partitions.first?.errorCode
             }
         case .describeQuorum:
             try await ask(key, &session, DescribeQuorumRequest()) {

@@ -57,10 +57,11 @@ struct RightsTests {
         case .offsetDelete: [.group(.delete), .topic(.read)]
         case .initProducerId: [.cluster(.idempotentWrite)]
         case .electLeaders, .alterPartitionReassignments: [.cluster(.alter)]
+        case .alterReplicaLogDirs, .unregisterBroker: [.cluster(.alter)]
         case .describeLogDirs, .listPartitionReassignments, .describeQuorum: [.cluster(.describe)]
         case .describeAcls, .describeUserScramCredentials: [.cluster(.describe)]
         case .createAcls, .deleteAcls, .alterUserScramCredentials: [.cluster(.alter)]
-        case .describeClientQuotas: [.cluster(.describeConfigs)]
+        case .describeClientQuotas, .listConfigResources: [.cluster(.describeConfigs)]
         case .alterClientQuotas: [.cluster(.alterConfigs)]
         case .apiVersions, .saslHandshake, .saslAuthenticate, .describeCluster: []
         }

@@ -201,12 +201,15 @@ struct SettingsLoaderTests {
         #expect(fault.message.contains("disk.low must be disk.critical or more; disk.low is 1MiB"))
         #expect(fault.message.contains(".yaml:2)"))
         for flags in [
-            ["topics.default.max.message.bytes": "8MiB"],
+            ["topics.default.max.message.bytes": "32MiB"],
             ["topics.default.segment.bytes": "1MiB", "topics.default.max.message.bytes": "2MiB"],
             ["limits.queue": "1MiB"],
         ] {
             #expect(SettingsLoader(flags: flags).check().map(\.code) == [.invalidValue])
         }
+        // The default of limits.record gives way to a queue that is configured.
+        let small = try SettingsLoader(flags: ["limits.queue": "8MiB"]).load()
+        #expect(small.settings.limits.recordBytes == 8 << 20)
         // The limit per address may exceed the total.
         #expect(SettingsLoader(flags: ["limits.connection.total": "10"]).check().isEmpty)
     }

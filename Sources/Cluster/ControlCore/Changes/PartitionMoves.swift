@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+package import Faults
+internal import HostCore
+
+/// Moves of single partitions that operators ask for.
+package final class PartitionMoves {
+    private let context: ControlContext
+    private let servers: ServerChanges
+    private let gate: FeatureGate
+
+    init(_ context: ControlContext, _ servers: ServerChanges, _ gate: FeatureGate) {
+        self.context = context
+        self.servers = servers
+        self.gate = gate
+    }
+
+    /// Moves a partition to other servers, the first of which should lead.
+    ///
+    /// - Parameter mayResize: Whether the number of replicas may change; all of them vote then.
+    package func move(
+        _ name: String, _ number: Int, to targets: [UInt32], mayResize: Bool = false,
+        then completion: @escaping Completion<Void>
+    ) throws(Fault) {
+        // A plan for a standalone server names the place that its partitions have.
+        if !context.settings.layout.hasPeers, targets == [context.own] {
+            _ = try topic(name, having: number)
+            return completion(.success(()))
+        }
+        servers.propose(then: completion) { [self] _ throws(Fault) in
+            let topic = try topic(name, having: number)
+            let present = topic.placements[number].wanted
+            guard mayResize || targets.count == present.servers.count else {
+                throw Fault(
+                    .invalidArgument,
+                    "\(name)-\(number) has \(present.servers.count) replicas, "
+                        + "and \(targets.count) servers are named")
+            }
+            for server in targets where !present.servers.contains(server) {
+                try TopicChecks(context).checkTakesReplicas(server, mayBeSilent: false)
+            }
+            let wanted = present.moved(to: targets)
+            guard wanted != present else { return [] }
+            try RackSpread(context.view.loads).checkMove(from: present, to: wanted)
+            return [.topic(try change(topic, number, to: wanted))]
+        }
+    }
+
+    /// Takes back the moves of a partition that are not complete, if there are any.
+    package func cancel(_ name: String, _ number: Int, then completion: @escaping Completion<Void>)
+    {
+        servers.propose(then: completion) { [self] _ throws(Fault) in
+            let topic = try topic(name, having: number)
+            let placement = topic.placements[number]
+            let wanted = placement.wanted.moved(to: placement.settledServers)
+            return wanted == placement.wanted ? [] : [.topic(try change(topic, number, to: wanted))]
+        }
+    }
+
+    private func topic(_ name: String, having number: Int) throws(Fault) -> ClusterState.Topic {
+        let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
+        guard topic.placements.indices.contains(number) else {
+            throw Fault(
+                .partitionNotFound,
+                "\(name) has partitions 0 to \(topic.placements.count - 1), not \(number)")
+        }
+        return topic
+    }
+
+    private func change(
+        _ topic: ClusterState.Topic, _ number: Int, to wanted: ReplicaSet
+    ) throws(Fault) -> TopicChange {
+        let placement = topic.placements[number]
+        guard wanted.servers.count != placement.wanted.servers.count else {
+            return .place(
+                id: topic.id, partition: UInt32(number), assignment: placement.assignment, wanted)
+        }
+        guard !TopicName.isInternal(topic.name) else {
+            throw Fault(
+                .invalidArgument,
+                "\(topic.name) is the server's own topic, whose number of replicas the cluster chooses"
+            )
+        }
+        try gate.require(
+            ClusterState.settingsLevel, for: "another number of replicas for one partition",
+            else: .invalidArgument)
+        try TopicChecks.check(topic.overrides, voterCount: wanted.voters.count)
+        try gate.mark(ClusterState.settingsLevel)
+        return .reassign(
+            id: topic.id, partition: UInt32(number), assignment: placement.assignment, wanted)
+    }
+}
+
+extension ReplicaSet {
+    /// The replicas on other servers: with the present roles if there are as many, else all voters.
+    func moved(to targets: [UInt32]) -> ReplicaSet {
+        let count = targets.count == servers.count ? voters.count : targets.count
+        return ReplicaSet(
+            voters: Array(targets.prefix(count)), learners: Array(targets.dropFirst(count)))
+    }
+}
