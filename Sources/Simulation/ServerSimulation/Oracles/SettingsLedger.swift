@@ -55,7 +55,7 @@ final class SettingsLedger {
     }
 
     /// Checks the effect of a committed event.
-    func check(from before: ClusterState, to after: ClusterState) {
+    func check(_ event: ClusterEvent? = nil, from before: ClusterState, to after: ClusterState) {
         for write in open where write.holds(in: after) { write.hasActed = true }
         if !before.topicDefaults.isEmpty, before.topicDefaults != after.topicDefaults {
             timeline.mark(.defaultsChanged)
@@ -68,6 +68,12 @@ final class SettingsLedger {
             }
             guard later.overrides != topic.overrides else { continue }
             timeline.mark(.settingChanged)
+            // The reassignment of the last partition makes its number of replicas the topic's.
+            if case .topic(.reassign(topic.id, _, _, let wanted))? = event,
+                later.replicaCount == .fixed(wanted.voters.count)
+            {
+                continue
+            }
             check(of: topic.name, from: topic.overrides, to: later.overrides)
         }
     }

@@ -44,7 +44,7 @@ final class World {
         history = MetadataHistory(timeline)
         self.random = random
         history.observer = { [settings, records, replicas, machines] event, before, after in
-            if event != nil { settings.check(from: before, to: after) }
+            if let event { settings.check(event, from: before, to: after) }
             // Defaults that are not recorded act only on a server that is the only one.
             let only = machines.first { $0.name == after.servers.first?.name } ?? machines[0]
             records.noteSettings(of: after, configured: only.topicDefaults)
