@@ -41,6 +41,14 @@ def seed(servers, seeds, **settings):
             "gossip.seeds": ",".join(one.settings["gossip.bind"] for one in seeds), **settings}
 
 
+def test_a_founder_stops_gracefully_as_soon_as_it_listens(make):
+    # It is still recording its first start then.
+    for attempt in range(5):
+        server = make(f"founder-{attempt}").start()
+        assert server.stop() == 0, server.log()
+        assert "stopping" in server.log()
+
+
 def test_with_one_expected_server_only_the_seed_founds(make):
     servers = [make(name) for name in ("one", "two", "three")]
     seed(servers, servers[:1], **{"cluster.expect": 1})

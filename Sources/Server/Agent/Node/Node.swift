@@ -88,6 +88,16 @@ public final class Node: Service, Sendable {
     public static func start(
         settings: Settings, fileSystem: any FileSystem, logger: Logger, output: LogOutput? = nil
     ) async throws(Fault) -> Node {
+        try await start(
+            settings: settings, fileSystem: fileSystem, logger: logger, output: output,
+            beforeListening: {})
+    }
+
+    /// Starts a node, and calls back before the first client can connect.
+    static func start(
+        settings: Settings, fileSystem: any FileSystem, logger: Logger, output: LogOutput?,
+        beforeListening: () -> Void
+    ) async throws(Fault) -> Node {
         let preparation = try await BlockingWork.run { () throws(Fault) in
             try NodePreparation(settings, on: fileSystem, logger: logger)
         }
@@ -106,6 +116,7 @@ public final class Node: Service, Sendable {
                 try await parts.broker.prepareAccess()
                 try await createBookTopic(settings.bookTopic, in: parts.broker)
             }
+            beforeListening()
             node = try await listen(parts)
         } catch {
             await parts.close()

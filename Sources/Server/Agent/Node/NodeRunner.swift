@@ -12,8 +12,8 @@ public import Telemetry
 public enum NodeRunner {
     /// Starts a node and serves until SIGTERM or SIGINT, then stops gracefully.
     ///
-    /// A second signal, or one during the start, ends the process at once with status 128 plus the
-    /// signal's number. Acknowledged records are not lost by that. A stop that takes longer than
+    /// A second signal, or one before the node listens, ends the process at once with status 128 plus
+    /// the signal's number. Acknowledged records are not lost by that. A stop that takes longer than
     /// `shutdown.grace` ends the process with status 1.
     ///
     /// SIGHUP reloads the settings. Without `reload` it stops the node as SIGTERM does, since the
@@ -33,10 +33,11 @@ public enum NodeRunner {
     ) async throws(Fault) {
         try await run(
             reload: reload, logger: logger,
-            start: { () throws(Fault) in
+            start: { stopper throws(Fault) in
                 [
                     try await Node.start(
-                        settings: settings, fileSystem: fileSystem, logger: logger, output: output)
+                        settings: settings, fileSystem: fileSystem, logger: logger, output: output,
+                        beforeListening: { stopper.expectNode(grace: settings.shutdownGrace) })
                 ]
             },
             onReady: { onReady($0[0]) })
@@ -58,7 +59,7 @@ public enum NodeRunner {
     ) async throws(Fault) {
         try await run(
             reload: nil, logger: logger, onStop: onStop,
-            start: { () throws(Fault) in
+            start: { _ throws(Fault) in
                 try await NodeCluster.start(
                     settings, fileSystem: fileSystem, logger: logger, output: output)
             },
@@ -81,7 +82,7 @@ public enum NodeRunner {
 
     private static func run(
         reload: SettingsReload?, logger: Logger, onStop: @escaping @Sendable () -> Void = {},
-        start: () async throws(Fault) -> [Node], onReady: ([Node]) async -> Void
+        start: (Stopper) async throws(Fault) -> [Node], onReady: ([Node]) async -> Void
     ) async throws(Fault) {
         // Writing to a closed pipe or socket must return an error instead of ending the process.
         signal(SIGPIPE, SIG_IGN)
@@ -101,7 +102,7 @@ public enum NodeRunner {
             trimmer.cancel()
         }
 
-        let nodes = try await start()
+        let nodes = try await start(stopper)
         stopper.manage(nodes)
         reloader?.manage(nodes[0])
         await onReady(nodes)
@@ -185,13 +186,15 @@ private final class Reloader: Sendable {
 private final class Stopper: Sendable {
     private enum State {
         case starting
+        /// Clients may connect, so the node is stopped gracefully once its start has returned.
+        case listening(grace: Duration)
         case serving([Node])
         case stopping
         case stopped
     }
 
     private enum Action {
-        case stop([Node])
+        case stop([Node], grace: Duration)
         case exit
         case nothing
     }
@@ -205,8 +208,17 @@ private final class Stopper: Sendable {
         self.onStop = onStop
     }
 
+    func expectNode(grace: Duration) {
+        state.withLock { $0 = .listening(grace: grace) }
+    }
+
     func manage(_ nodes: [Node]) {
-        state.withLock { $0 = .serving(nodes) }
+        let isAsked = state.withLock { state in
+            if case .stopping = state { return true }
+            state = .serving(nodes)
+            return false
+        }
+        if isAsked { for node in nodes { node.stop() } }
     }
 
     func finish() {
@@ -219,14 +231,16 @@ private final class Stopper: Sendable {
             switch state {
             case .starting, .stopping: return .exit
             case .stopped: return .nothing
+            case .listening(let grace):
+                state = .stopping
+                return .stop([], grace: grace)
             case .serving(let nodes):
                 state = .stopping
-                return .stop(nodes)
+                return .stop(nodes, grace: nodes.map(\.grace).max() ?? .zero)
             }
         }
         switch action {
-        case .stop(let nodes):
-            let grace = nodes.map(\.grace).max() ?? .zero
+        case .stop(let nodes, let grace):
             let deadline = DispatchTime.now() + .milliseconds(Int(grace.milliseconds))
             DispatchQueue(label: "cordwood.grace").asyncAfter(deadline: deadline) {
                 self.cut(after: grace)
