@@ -62,6 +62,7 @@ public struct AppendRequest: Sendable, Equatable {
     ///
     /// If ``truncates`` is set, remove the log's entries from this index on first.
     public var first: LogIndex
+    /// The first one spans fewer indexes than in the message if the log has the others.
     public var entries: [EntryInfo]
     /// Whether the log holds conflicting entries from ``first`` on.
     public var truncates: Bool
@@ -83,7 +84,7 @@ public struct AppendRequest: Sendable, Equatable {
     }
 
     /// The index of the last entry to write.
-    public var last: LogIndex { LogIndex(first.rawValue + UInt64(entries.count) - 1) }
+    public var last: LogIndex { LogIndex(first.rawValue + UInt64(entries.span) - 1) }
 }
 
 /// A request to send entries that are too old for the core to know their sizes.
@@ -92,7 +93,8 @@ public struct StoredRequest: Sendable, Equatable {
     /// The term of the message: the leader's term at the time of the request.
     public var term: Term
     public var first: LogIndex
-    /// The last entry to send at most.
+    /// The last entry to send at most, if each one spans one index: an append is limited to as many
+    /// entries, whatever they span.
     public var last: LogIndex
     /// The maximum number of bytes to send; the first entry is always sent.
     public var bytesMax: Int

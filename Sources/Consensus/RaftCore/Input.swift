@@ -55,6 +55,8 @@ public enum Input: Sendable, Equatable {
     case snapshotInstalled(Snapshot)
     /// Retention has removed the entries up to `lastGone` from the front of the log.
     case logStartMoved(lastGone: LogIndex)
+    /// Compaction has changed committed entries up to an index; they are read from the log from now on.
+    case cleaned(through: LogIndex)
     /// Committed entries have become unreadable; the replica goes on in its role.
     case damaged(first: LogIndex, last: LogIndex)
     /// Damaged entries were durably rewritten.

@@ -252,6 +252,7 @@ public struct Raft: Sendable {
             storedSent(to: follower, first: first, last: last, term: term, into: &effects)
         case .snapshotInstalled(let snapshot): snapshotInstalled(snapshot, into: &effects)
         case .logStartMoved(let index): logStartMoved(lastGone: index)
+        case .cleaned(let index): entries.trimTail(to: 0, keepingFrom: min(index, commit).next)
         case .damaged(let first, let last): noteDamage(first: first, last: last, into: &effects)
         case .repaired(let first, let last): repaired(first: first, last: last, into: &effects)
         case .nodeLost(let node): nodeLost(node, into: &effects)
@@ -383,6 +384,7 @@ extension Message.Body {
         case .notMember: 10
         case .repairRequest: 11
         case .repair: 12
+        case .cleaning: 13
         }
     }
 }

@@ -30,6 +30,8 @@ public enum BatchError: Error, Sendable, Equatable {
     case incompleteProducerState
     /// A record does not have the required format.
     case malformedRecord(at: Int, RecordFlaw)
+    /// A record has a null key, which a compacted topic does not accept.
+    case missingKey(at: Int)
     /// The last record is followed by more bytes.
     case trailingBytes(Int)
     /// The maximum timestamp in the header does not match the records.
@@ -88,6 +90,8 @@ extension BatchError: CustomStringConvertible {
             "a producer id needs an epoch and a sequence number"
         case .malformedRecord(let index, let flaw):
             "record \(index) is malformed: \(flaw)"
+        case .missingKey(let index):
+            "record \(index) has no key, which a compacted topic requires"
         case .trailingBytes(let count):
             "\(count) bytes follow the last record"
         case .maxTimestampMismatch(let stated, let actual):

@@ -100,6 +100,11 @@ public struct BatchHeader: Sendable, Equatable {
             RecordBatch.checksum(of: UnsafeRawBufferPointer(batch)), at: 17)
     }
 
+    /// Sets the number of records in place, after some were removed; the batch has to be sealed then.
+    package static func setRecordCount(_ batch: UnsafeMutableRawBufferPointer, to count: Int32) {
+        unsafe batch.storeBigEndian(count, at: 57)
+    }
+
     /// Sets the fields derived from the records in place: length, attributes, maximum timestamp and
     /// checksum.
     public static func seal(

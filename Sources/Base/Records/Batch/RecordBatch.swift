@@ -83,6 +83,8 @@ public enum RecordBatch {
         public var maxTimestamp: Timestamp
         /// The first record with an unexpected offset or with attributes set.
         public var firstIrregular: Int32?
+        /// The first record with a null key.
+        public var firstKeyless: Int32?
     }
 
     /// Checks that the records of a batch are valid and match the header's record count.
@@ -100,7 +102,7 @@ public enum RecordBatch {
         }
         var cursor = unsafe RecordCursor(records)
         var maxTimestamp = Int64.min
-        var firstIrregular: Int32?
+        var (firstIrregular, firstKeyless): (Int32?, Int32?)
         for index in 0..<header.recordCount {
             guard let record = try cursor.next() else {
                 throw .malformedRecord(at: Int(index), .cutShort)
@@ -108,14 +110,18 @@ public enum RecordBatch {
             if record.offsetDelta != index || record.attributes != 0 {
                 firstIrregular = firstIrregular ?? index
             }
+            if record.key == nil { firstKeyless = firstKeyless ?? index }
             maxTimestamp = max(maxTimestamp, header.baseTimestamp.rawValue &+ record.timestampDelta)
         }
         guard cursor.remaining == 0 else { throw .trailingBytes(cursor.remaining) }
         return Summary(
-            maxTimestamp: Timestamp(rawValue: maxTimestamp), firstIrregular: firstIrregular)
+            maxTimestamp: Timestamp(rawValue: maxTimestamp), firstIrregular: firstIrregular,
+            firstKeyless: firstKeyless)
     }
 
     /// Checks that the records of a stored batch are valid and match its header.
+    ///
+    /// Compaction may have removed some or all of them.
     ///
     /// - Parameters:
     ///   - records: The records section, uncompressed.
@@ -123,12 +129,31 @@ public enum RecordBatch {
     public static func checkRecords(
         _ records: UnsafeRawBufferPointer, of header: BatchHeader
     ) throws(BatchError) {
+        guard header.recordCount >= 0 else {
+            throw .recordCountMismatch(
+                count: header.recordCount, lastOffsetDelta: header.lastOffsetDelta)
+        }
         let summary = try unsafe summarize(records, of: header)
-        if let index = summary.firstIrregular { throw .malformedRecord(at: Int(index), .irregular) }
+        if summary.firstIrregular != nil { try unsafe checkOrder(records, of: header) }
+        guard header.recordCount > 0 else { return }
         guard header.attributes.isLogAppendTime || summary.maxTimestamp == header.maxTimestamp
         else {
             throw .maxTimestampMismatch(
                 stated: header.maxTimestamp.rawValue, actual: summary.maxTimestamp.rawValue)
+        }
+    }
+
+    /// Checks that the offsets of valid records ascend within their batch, and no attribute is set.
+    private static func checkOrder(
+        _ records: UnsafeRawBufferPointer, of header: BatchHeader
+    ) throws(BatchError) {
+        var cursor = unsafe RecordCursor(records)
+        var (index, previous) = (0, Int32(-1))
+        while let record = try cursor.next() {
+            guard record.offsetDelta > previous, record.offsetDelta <= header.lastOffsetDelta,
+                record.attributes == 0
+            else { throw .malformedRecord(at: index, .irregular) }
+            (index, previous) = (index + 1, record.offsetDelta)
         }
     }
 
@@ -145,12 +170,6 @@ public enum RecordBatch {
         atOrAfter timestamp: Timestamp, in records: UnsafeRawBufferPointer, of header: BatchHeader,
         from first: Int32 = 0
     ) throws(BatchError) -> (offsetDelta: Int32, timestamp: Timestamp)? {
-        if header.attributes.isLogAppendTime {
-            guard header.maxTimestamp >= timestamp, first <= header.lastOffsetDelta else {
-                return nil
-            }
-            return (first, header.maxTimestamp)
-        }
         var cursor = unsafe RecordCursor(records)
         while let record = try cursor.next() {
             let time = header.timestamp(of: record)

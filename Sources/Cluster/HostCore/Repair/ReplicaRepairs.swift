@@ -100,6 +100,9 @@ package final class ReplicaRepairs {
         case .unreadable(let index):
             suspect(replica.group, store: replica.log.storePath(of: index))
         case .repaired: endRewrite(of: replica)
+        case .unrepairable(let index):
+            condemn(
+                replica.group, because: "entry \(index) is damaged, and its copies are compacted")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             cases[replica.group, default: Case()].isRebuilding = true
             work.append(.mark(replica.group))

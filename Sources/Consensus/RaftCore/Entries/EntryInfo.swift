@@ -20,6 +20,10 @@ public struct EntryInfo: Sendable, Equatable {
     public var size: Int
     /// The entry's purpose.
     public var kind: Kind
+    /// The number of indexes that it covers.
+    ///
+    /// More than one for committed entries of one term that compaction has removed.
+    public var span = 1
 
     /// Creates the description of an entry.
     public init(term: Term, size: Int, kind: Kind = .data) {
@@ -32,4 +36,9 @@ public struct EntryInfo: Sendable, Equatable {
     public var configuration: Configuration? {
         if case .configuration(let configuration) = kind { configuration } else { nil }
     }
+}
+
+extension [EntryInfo] {
+    /// The number of indexes that consecutive entries cover.
+    public var span: Int { reduce(0) { $0 + $1.span } }
 }

@@ -92,6 +92,12 @@ struct EntryTable: Sendable {
         if termStarts.last?.term != entry.term {
             termStarts.append(RaftStart.TermStart(term: entry.term, first: lastIndex))
         }
+        guard entry.span == 1 else {
+            // The tail has one element for each index.
+            (tail, ends, bytesBeforeTail) = ([], [], before)
+            lastIndex = lastIndex.advanced(by: entry.span - 1)
+            return
+        }
         tail.append(entry)
         // Count some overhead, so that empty entries have a cost.
         ends.append(before + UInt64(max(0, entry.size)) + 32)

@@ -60,7 +60,7 @@ extension Raft {
                 return halt(.membersWereUnreadable, into: &effects)
             }
             infos.append(info)
-            index = index.next
+            index = index.advanced(by: info.span)
         }
         guard !infos.isEmpty else { return }
         effects.append(.repair(first: repair.first, entries: infos))

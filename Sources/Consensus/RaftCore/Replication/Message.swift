@@ -34,6 +34,8 @@ public struct Message: Sendable, Equatable {
         case repairRequest(RepairRequest)
         /// Carries the requested entries.
         case repair(Repair)
+        /// Concerns compaction, and is for the shell: the core ignores it, and stays quiet.
+        case cleaning(CleaningNote)
     }
 
     /// Creates a message.
@@ -95,7 +97,7 @@ public struct Append: Sendable, Equatable {
     }
 
     /// The last entry of the leader's log that the message covers.
-    public var lastIndex: LogIndex { previousIndex.advanced(by: entries.count) }
+    public var lastIndex: LogIndex { previousIndex.advanced(by: entries.span) }
 }
 
 /// A follower's reply to an append.
@@ -170,4 +172,11 @@ public struct Repair: Sendable, Equatable {
         self.first = first
         self.entries = entries
     }
+}
+
+/// An exchange about the offsets up to which the members have compacted their logs.
+public enum CleaningNote: Sendable, Equatable {
+    /// The leader asks for the clean offset, and tells the lowest and the highest one of all members.
+    case question(horizon: Int64, highest: Int64)
+    case answer(cleanOffset: Int64)
 }

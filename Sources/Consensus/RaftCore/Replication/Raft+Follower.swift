@@ -66,10 +66,10 @@ extension Raft {
         var skipped = 0
         var index = append.previousIndex.next
         for info in append.entries {
-            let isTrusted = index <= startIndex || (index <= commit && knownTerm(at: index) == nil)
-            guard isTrusted || entries.term(at: index) == info.term else { break }
+            let end = index.advanced(by: info.span)
+            index = firstMissing(of: info, at: index)
+            guard index == end else { break }
             skipped += 1
-            index = index.next
         }
         guard skipped < append.entries.count else { return }
         guard index > commit else { return halt(.committedConflict, into: &effects) }
@@ -85,11 +85,27 @@ extension Raft {
         write(append, skipping: skipped, from: index, truncates: false, into: &effects)
     }
 
+    /// The first index of a leader's entry that the log lacks; the one after the entry if it has all.
+    private func firstMissing(of info: EntryInfo, at first: LogIndex) -> LogIndex {
+        guard first <= lastIndex else { return first }
+        let last = first.advanced(by: info.span - 1)
+        // An entry with the same index and term implies that all before it match.
+        let matching = entries.lastIndex(upTo: last, ofTermUpTo: info.term)
+        let held = entries.term(at: matching) == info.term ? matching : .zero
+        let committed = min(last, commit)
+        let isTrusted = committed <= startIndex || knownTerm(at: committed) == nil
+        return max(first, max(held, isTrusted ? committed : .zero).next)
+    }
+
     private mutating func write(
         _ append: Append, skipping skipped: Int, from index: LogIndex, truncates: Bool,
         into effects: inout [Effect]
     ) {
-        let infos = Array(append.entries[skipped...])
+        var infos = Array(append.entries[skipped...])
+        // The log may end inside of the first entry.
+        if !infos.isEmpty {
+            infos[0].span -= infos.span - append.lastIndex.next.distance(from: index)
+        }
         effects.append(
             .append(
                 AppendRequest(

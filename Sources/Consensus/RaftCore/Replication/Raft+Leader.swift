@@ -26,6 +26,10 @@ extension Raft {
 
     private mutating func maySend(to number: Int) -> Bool {
         let progress = leadership.progress[number]
+        // If its addition were truncated, a new member would keep a copy that no horizon counts.
+        if members.latestIndex > commit, members.previous?.contains(progress.id) == false {
+            return false
+        }
         switch progress.state {
         case .snapshot: return false
         case .probe: return !progress.probeIsOut && !progress.storedIsOut

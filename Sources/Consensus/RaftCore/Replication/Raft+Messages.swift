@@ -10,6 +10,7 @@ extension Raft {
         case .repairRequest(let request):
             return receive(request, from: message.from, into: &effects)
         case .repair(let repair): return receive(repair, of: message, into: &effects)
+        case .cleaning: return
         case .append, .heartbeat, .snapshot:
             if leads, message.term == term { return halt(.twoLeaders, into: &effects) }
         default: break
@@ -41,7 +42,7 @@ extension Raft {
             receive(snapshot, from: message.from, into: &effects)
         case .timeoutNow: receiveTimeoutNow(into: &effects)
         case .notMember: isRemoved = !leads
-        case .repairRequest, .repair: break
+        case .repairRequest, .repair, .cleaning: break
         }
     }
 
@@ -70,7 +71,7 @@ extension Raft {
             becomeFollower(in: message.term, of: message.from, into: &effects)
             return true
         case .voteReply, .appendReply, .heartbeatReply, .timeoutNow, .notMember, .repairRequest,
-            .repair:
+            .repair, .cleaning:
             becomeFollower(in: message.term, of: nil, into: &effects)
             return true
         }

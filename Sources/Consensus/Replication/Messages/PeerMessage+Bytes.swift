@@ -26,6 +26,8 @@ internal import Records
 /// 10 not a member          -
 /// 11 repair request        first, last
 /// 12 repair                first, entries
+/// 13 cleaning question     signed horizon, signed highest clean offset
+/// 14 cleaning answer       signed clean offset
 ///
 /// entries: their count, then for each: term │ 1 kind │ signed base offset │ records │ signed
 ///          maximum timestamp │ 4 checksum │ length │ payload
@@ -136,6 +138,8 @@ extension PeerMessage {
         case .notMember: 10
         case .repairRequest: 11
         case .repair: 12
+        case .cleaning(.question): 13
+        case .cleaning(.answer): 14
         }
     }
 
@@ -173,6 +177,10 @@ extension PeerMessage {
         case .repair(let repair):
             writer.add(repair.first)
             writer.add(entries)
+        case .cleaning(.question(let horizon, let highest)):
+            writer.add(signed: horizon)
+            writer.add(signed: highest)
+        case .cleaning(.answer(let offset)): writer.add(signed: offset)
         }
     }
 
@@ -223,6 +231,13 @@ extension PeerMessage {
             var repair = Repair(first: try reader.index("the first index"), entries: [])
             repair.entries = try readEntries(from: &reader)
             return .repair(repair)
+        case 13:
+            return .cleaning(
+                .question(
+                    horizon: try reader.offset("the horizon").rawValue,
+                    highest: try reader.offset("the highest clean offset").rawValue))
+        case 14:
+            return .cleaning(.answer(cleanOffset: try reader.offset("the clean offset").rawValue))
         default: throw .malformed("the kind \(kind)")
         }
     }

@@ -60,7 +60,7 @@ public struct NodeMessage: Sendable, Equatable {
 extension LogEntry {
     /// Returns the entry's description for the core.
     ///
-    /// - Throws: If the entry is a configuration that cannot be decoded.
+    /// - Throws: If the entry is a configuration that cannot be decoded, or an impossible skip.
     func info() throws(PeerMessageError) -> EntryInfo {
         let kind: EntryInfo.Kind
         switch self.kind {
@@ -73,7 +73,10 @@ extension LogEntry {
             kind = .configuration(configuration)
         default: kind = .data
         }
-        return EntryInfo(term: term, size: size, kind: kind)
+        guard (1...Int(Int32.max)).contains(span) else { throw .malformed("a skip") }
+        var info = EntryInfo(term: term, size: size, kind: kind)
+        info.span = span
+        return info
     }
 }
 

@@ -2,6 +2,7 @@
 
 public import CommitLog
 internal import RaftCore
+internal import Records
 
 /// Entries to read from a log, for a follower that is far behind.
 public struct EntryRead: Sendable {
@@ -23,8 +24,11 @@ public struct EntryRead: Sendable {
     /// Returns none if they cannot be read: the replica reports that, and the follower asks again.
     public func run() -> [LogEntry] {
         do throws(LogError) {
+            // A copy of a compacted log takes as many messages as its frames need, not its indexes.
             return try reader.read(
-                from: request.first, through: request.last, bytesMax: request.bytesMax)
+                from: request.first, through: request.append == nil ? request.last : .max,
+                bytesMax: request.bytesMax,
+                countMax: request.last.next.distance(from: request.first))
         } catch {
             return []
         }

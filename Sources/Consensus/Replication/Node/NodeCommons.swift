@@ -13,6 +13,7 @@ package final class NodeCommons: Sendable {
     /// `nil` without a write-ahead log.
     package let wal: WALWriter?
     let copies: Shared<TokenBucket>
+    let cleaningTurns: Shared<CleaningTurns>
     /// The time of each shard's next turn, in milliseconds of the monotonic clock.
     private let dueTimes: Shared<[Int64]>
 
@@ -24,6 +25,7 @@ package final class NodeCommons: Sendable {
         self.journal = journal
         self.wal = wal
         copies = Shared(TokenBucket(bytesPerSecond: copyBytesPerSecond), locks)
+        cleaningTurns = Shared(CleaningTurns(), locks)
         dueTimes = Shared(Array(repeating: .max, count: shardCount), locks)
     }
 

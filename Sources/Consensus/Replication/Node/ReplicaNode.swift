@@ -413,7 +413,7 @@ public final class ReplicaNode {
             giveUp(replica)
         case .transferEnded, .failed, .repaired, .observed(.truncated): noteChanged(replica)
         case .readReady, .readFailed, .changeEnded, .diskFull, .housekeepingFailed, .unreadable,
-            .observed:
+            .unrepairable, .observed:
             break
         }
     }

@@ -127,7 +127,14 @@ extension Replica {
     ) -> [LogEntry] {
         if let skipped = request.skippedOfMessage {
             guard let message else { preconditionFailure("entries of a message that is not here") }
-            return Array(message.entries[skipped..<(skipped + request.entries.count)])
+            var entries = Array(message.entries[skipped..<(skipped + request.entries.count)])
+            // Only this log knows the offset at which it ends inside of a skip.
+            if let span = request.entries.first?.span,
+                let rest = entries[0].suffix(span, from: log.nextOffset)
+            {
+                entries[0] = rest
+            }
+            return entries
         }
         return request.entries.map { info in
             switch info.kind {
@@ -182,9 +189,18 @@ extension Replica {
         into outputs: inout [ReplicaOutput]
     ) {
         guard let message else { preconditionFailure("a repair without its entries") }
+        // A former member may still have values whose tombstones are purged.
+        guard
+            log.settings.compaction == nil || raft.role == .leader
+                || message.message.from == raft.leader
+        else { return }
         var last = first.previous
         do throws(LogError) {
             for entry in message.entries.prefix(infos.count) {
+                guard !log.isCleanedDifferently(entry, at: last.next) else {
+                    outputs.append(.event(.unrepairable(last.next)))
+                    break
+                }
                 try log.rewrite(entry, at: last.next)
                 last = last.next
             }
@@ -312,7 +328,7 @@ extension Replica {
         step(
             .storedSent(
                 to: request.to, first: request.first,
-                last: LogIndex(request.first.rawValue + UInt64(infos.count) - 1),
+                last: LogIndex(request.first.rawValue + UInt64(infos.span) - 1),
                 term: request.term), into: &outputs)
     }
 }

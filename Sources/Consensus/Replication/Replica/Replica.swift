@@ -63,6 +63,8 @@ public final class Replica {
     /// The log start offset that a leader wants its group to adopt, if that is beyond the present one.
     var wantedStart = Offset.zero
 
+    /// The clean offsets that the other members have told a leader, and the term in which they did.
+    var cleanOffsets: (term: Term, members: [ReplicaID: Offset]) = (.zero, [:])
     var cache: EntryCache
     /// The size by which the log may exceed its retention for a live follower, in bytes.
     let lagBytesMax: UInt64
@@ -234,6 +236,9 @@ public final class Replica {
     ) throws(PeerMessageError) {
         guard message.group == group, message.message.to == id else { return }
         try check(message)
+        if case .cleaning(let note) = message.message.body {
+            return receive(note, of: message.message, into: &outputs)
+        }
         step(.message(message.message), carrying: message, into: &outputs)
     }
 
@@ -251,7 +256,9 @@ public final class Replica {
         }
         for (info, entry) in zip(infos, message.entries) {
             // Ignore the size: it is an estimate and may differ between replicas.
-            guard info.term == entry.term, try entry.info().kind == info.kind else {
+            guard info.term == entry.term, info.span == entry.span,
+                try entry.info().kind == info.kind
+            else {
                 throw .malformed("an entry")
             }
             do throws(FrameHeader.Flaw) {

@@ -38,6 +38,8 @@ public enum ReplicaEvent: Sendable {
     case housekeepingFailed(LogError)
     /// An entry that another replica needs cannot be read.
     case unreadable(LogIndex)
+    /// Another replica's copy cannot replace a damaged entry, since one of the two logs is compacted.
+    case unrepairable(LogIndex)
     /// Damaged entries were rewritten from another replica's copies.
     case repaired
     case observed(Observation)

@@ -83,7 +83,9 @@ extension LogThread {
             disk.observe(.housekeepingFailed(log.partition, error))
         case .observed(let observation): disk.observe(.replica(log.partition, observation))
         case .membersChanged: log.partition.setSole(log.isSole)
-        case .committed, .changeEnded, .transferEnded, .failed, .unreadable, .repaired: break
+        case .committed, .changeEnded, .transferEnded, .failed, .unreadable, .repaired,
+            .unrepairable:
+            break
         }
     }
 

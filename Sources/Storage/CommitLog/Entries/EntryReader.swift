@@ -40,14 +40,16 @@ public struct EntryReader: Sendable {
     ///   - last: The last entry to return.
     ///   - bytesMax: The maximum total ``LogEntry/size``; the first entry is returned even if it is
     ///     larger.
-    /// - Returns: Consecutive entries; none if the first one was removed or does not exist yet.
+    ///   - countMax: The maximum number of frames.
+    /// - Returns: Consecutive entries; none if the first one was removed or does not exist yet. A skip
+    ///   that begins before `first` spans only the entries from there on, but keeps its offsets.
     /// - Throws: ``LogError/damaged(_:)`` if the first entry cannot be read.
     public func read(
-        from first: LogIndex, through last: LogIndex, bytesMax: Int
+        from first: LogIndex, through last: LogIndex, bytesMax: Int, countMax: Int = .max
     ) throws(LogError) -> [LogEntry] {
         let last = min(last, lastIndex)
         guard first >= firstIndex, first <= last else { return [] }
-        var row = Row(next: first, last: last, bytesLeft: bytesMax)
+        var row = Row(next: first, last: last, countMax: countMax, bytesLeft: bytesMax)
         var number = segmentNumber(of: first)
         while !row.isFull, number <= closed.count {
             let segment = segment(number)
@@ -79,14 +81,17 @@ public struct EntryReader: Sendable {
         var entries: [LogEntry] = []
         var next: LogIndex
         let last: LogIndex
+        let countMax: Int
         var bytesLeft: Int
         var isFull = false
 
         mutating func add(_ frame: FrameHeader, _ payload: EntryBytes) {
-            entries.append(LogEntry(frame, payload: payload))
+            let entry = LogEntry(frame, payload: payload)
+            let count = frame.nextIndex.distance(from: next)
+            entries.append(entry.suffix(count, from: frame.baseOffset) ?? entry)
             bytesLeft -= frame.frameLength
-            next = next.next
-            if next > last || bytesLeft <= 0 { isFull = true }
+            next = frame.nextIndex
+            if next > last || bytesLeft <= 0 || entries.count >= countMax { isFull = true }
         }
     }
 
@@ -129,12 +134,14 @@ public struct EntryReader: Sendable {
             do throws(FrameHeader.Flaw) {
                 let frame = try unsafe FrameHeader(
                     checking: rest, group: segment.header.group, salt: segment.header.salt)
-                guard frame.kind.isEntry, frame.index >= row.next else {
+                guard frame.kind.isEntry, frame.nextIndex > row.next else {
                     guard frame.kind != .gap else { throw .outOfSequence }
                     cursor += frame.frameLength
                     continue
                 }
-                guard frame.index == row.next, frame.kind != .gap else { throw .outOfSequence }
+                guard frame.index == row.next || frame.index < row.next && row.entries.isEmpty,
+                    frame.kind != .gap
+                else { throw .outOfSequence }
                 guard row.entries.isEmpty || frame.frameLength <= row.bytesLeft else {
                     row.isFull = true
                     return (cursor, 0)
@@ -176,7 +183,7 @@ public struct EntryReader: Sendable {
         number < closed.count ? segment(number + 1).header.baseIndex : lastIndex.next
     }
 
-    /// The frame of an entry and its position.
+    /// The frame that covers an entry, and its position.
     ///
     /// If the entry is damaged: the next frame after it, or `nil` if none follows in its segment.
     func find(
@@ -186,7 +193,7 @@ public struct EntryReader: Sendable {
         let place = try onDisk { () throws(FileError) in try segment.place(of: index) }
         var walk = EnvelopeWalk(segment, from: place.position)
         while let frame = try walk.next() {
-            if frame.kind.isEntry, frame.index >= index {
+            if frame.kind.isEntry, frame.nextIndex > index {
                 return (frame, walk.position - UInt64(frame.frameLength))
             }
         }
@@ -198,20 +205,24 @@ public struct EntryReader: Sendable {
     /// For entries that are older than the ``TermHistory``.
     package func term(at index: LogIndex) throws(LogError) -> Term? {
         guard index < firstIndex else {
-            return try find(index).flatMap { $0.frame.index == index ? $0.frame.term : nil }
+            return try find(index).flatMap { $0.frame.index <= index ? $0.frame.term : nil }
         }
         var walk = EnvelopeWalk(segment(0), from: UInt64(StoreHeader.size))
         guard let frame = try walk.next(), frame.kind == .head else { return nil }
         return try walk.payload(of: frame).flatMap { TermHistory($0[...])?.term(at: index) }
     }
 
-    /// The offset after an entry, which is the base offset of the next one.
-    func endOffset(at index: LogIndex, nextOffset: Offset) throws(LogError) -> Offset {
-        guard index < lastIndex else { return nextOffset }
+    /// An entry and the offset after it; for an entry inside of a skip, the one before the skip.
+    func boundary(
+        at index: LogIndex, nextOffset: Offset
+    ) throws(LogError) -> (index: LogIndex, end: Offset) {
+        guard index < lastIndex else { return (index, nextOffset) }
         let number = segmentNumber(of: index.next)
         let header = segment(number).header
-        if header.baseIndex >= index.next { return header.baseOffset }
-        if let found = try find(index.next) { return found.frame.baseOffset }
-        return number < closed.count ? segment(number + 1).baseOffset : nextOffset
+        if header.baseIndex >= index.next { return (index, header.baseOffset) }
+        if let frame = try find(index.next)?.frame {
+            return (min(index, frame.index.previous), frame.baseOffset)
+        }
+        return (index, number < closed.count ? segment(number + 1).baseOffset : nextOffset)
     }
 }

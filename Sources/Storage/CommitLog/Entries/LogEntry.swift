@@ -70,7 +70,7 @@ public struct LogEntry: Sendable {
     public var baseOffset: Offset
     /// The number of records.
     public var recordCount: Int
-    /// The highest timestamp of its records.
+    /// The highest timestamp of its records; for a skip, its ``span``.
     public var maxTimestamp: Timestamp
     /// The payload checksum from the frame header.
     public var payloadChecksum: UInt32
@@ -126,11 +126,32 @@ public struct LogEntry: Sendable {
     /// The offset after its last record.
     public var endOffset: Offset { baseOffset.advanced(by: recordCount) }
 
+    /// The number of indexes that the entry covers: more than one only for a skip.
+    public var span: Int { kind == .skip ? Int(maxTimestamp.rawValue) : 1 }
+
+    /// Whether compaction has removed some or all of the entry's records.
+    package var isCleaned: Bool {
+        guard kind == .batch else { return kind == .skip }
+        return unsafe Int(BatchHeader(reading: payload.bytes).recordCount) != recordCount
+    }
+
+    /// The last entries of a skip; `nil` if it cannot have them at this offset.
+    package func suffix(_ count: Int, from offset: Offset) -> LogEntry? {
+        guard kind == .skip, (1...span).contains(count), (baseOffset...endOffset).contains(offset)
+        else { return nil }
+        var rest = self
+        (rest.baseOffset, rest.recordCount) = (offset, endOffset.distance(from: offset))
+        rest.maxTimestamp = Timestamp(rawValue: Int64(count))
+        return rest
+    }
+
     /// Validates an entry from another node: its fields, and its payload against them.
     ///
     /// The records of a batch are not checked, since the leader has done that.
     public func check() throws(FrameHeader.Flaw) {
-        guard kind == .batch || kind.isControlEntry, term > .zero else { throw .implausible }
+        guard kind == .batch || kind == .skip || kind.isControlEntry, term > .zero else {
+            throw .implausible
+        }
         let frame = FrameHeader(
             kind: kind, payloadLength: payload.count, recordCount: recordCount, group: 0, salt: 0,
             index: LogIndex(1), term: term, baseOffset: baseOffset, maxTimestamp: maxTimestamp,

@@ -5,7 +5,8 @@ internal import Records
 /// The end offsets of uncommitted entries, which map a commit index to a high watermark without
 /// I/O.
 ///
-/// A ring buffer with eight bytes per entry. Entries from before the last start are not included.
+/// A ring buffer with eight bytes per entry. Entries from before the last start, and up to the last
+/// skip, are not included.
 struct UncommittedTail: Sendable {
     private var ring: [Offset] = []
     private var start = 0
@@ -21,9 +22,13 @@ struct UncommittedTail: Sendable {
     var nextIndex: LogIndex { firstIndex.advanced(by: count) }
 
     /// Adds the next entry.
-    mutating func append(endOffset: Offset) {
+    mutating func append(_ frame: FrameHeader) {
+        guard frame.span == 1 else {
+            (firstIndex, count) = (frame.nextIndex, 0)
+            return
+        }
         if count == ring.count { grow() }
-        ring[(start + count) & (ring.count - 1)] = endOffset
+        ring[(start + count) & (ring.count - 1)] = frame.endOffset
         count += 1
     }
 

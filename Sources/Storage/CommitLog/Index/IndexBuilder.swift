@@ -25,7 +25,10 @@ struct IndexBuilder: Sendable {
     /// before.
     mutating func note(_ frame: FrameHeader, at position: UInt64, interval: Int) {
         guard frame.kind.isEntry else { return }
-        if bytesSinceEntry >= interval {
+        // Look-ups scan for frames whose distance from the base does not fit in an entry.
+        let distance = max(
+            frame.baseOffset.distance(from: baseOffset), frame.index.distance(from: baseIndex))
+        if bytesSinceEntry >= interval, distance <= Int(UInt32.max) {
             index.append(
                 IndexEntry(
                     offsetDelta: UInt32(clamping: frame.baseOffset.distance(from: baseOffset)),
@@ -34,7 +37,7 @@ struct IndexBuilder: Sendable {
                     frameChecksum: frame.checksum))
             bytesSinceEntry = 0
         }
-        bytesSinceEntry += frame.frameLength
+        bytesSinceEntry = min(bytesSinceEntry, interval) + frame.frameLength
         noteTime(of: frame)
     }
 

@@ -54,7 +54,9 @@ public struct LogRepair {
         let verdict = try recovery.inspect()
         guard !recovery.report.damages.isEmpty else { return report }
         try onDisk { () throws(FileError) in
-            try dropProducers()
+            try recovery.survey.removeSuperseded()
+            try drop(ProducerSnapshot.name)
+            try drop(CleaningState.name)
             try putAside()
             for (number, found) in recovery.found.enumerated() {
                 try mend(number, found, verdict)
@@ -67,9 +69,9 @@ public struct LogRepair {
         return report
     }
 
-    /// Removes the producer snapshot, so that the next start rebuilds it from the remaining log.
-    private func dropProducers() throws(FileError) {
-        let path = directory + "/" + ProducerSnapshot.name
+    /// Removes a file whose content is derived again from the remaining log.
+    private func drop(_ name: String) throws(FileError) {
+        let path = directory + "/" + name
         guard try fileSystem.status(of: path) != nil else { return }
         try fileSystem.remove(path)
         try fileSystem.syncDirectory(directory)
@@ -163,8 +165,8 @@ public struct LogRepair {
             index: isMark ? LogIndex(index.rawValue - 1) : index, term: term, baseOffset: offset,
             maxTimestamp: .none, durableIndex: isMark ? .zero : LogIndex(index.rawValue - 1),
             payloadChecksum: CRC32C.checksum(payload))
-        var envelope = [UInt8](repeating: 0, count: FrameHeader.size)
-        unsafe envelope.withUnsafeMutableBytes { unsafe frame.write(to: $0) }
+        var envelope: [UInt8] = []
+        frame.append(to: &envelope)
         try store.file.write(envelope + payload, at: bytes.lowerBound)
         try store.file.sync()
         if lost > 0 { report.givenUp.append(offset.rawValue..<nextOffset.rawValue) }
@@ -176,8 +178,9 @@ public struct LogRepair {
         for found in recovery.found {
             var header = found.store.header
             let size = try found.store.file.size()
-            if found.store.headerIsRebuilt || header.previous != previous {
-                header.previous = previous
+            if found.store.headerIsRebuilt || header.previous != previous || header.cleaned != nil {
+                // A cleaned store becomes an ordinary one, since its end may have changed.
+                (header.previous, header.cleaned) = (previous, nil)
                 try found.store.file.write(header.encoded, at: 0)
                 try found.store.file.sync()
                 report.headersRestored.append(found.store.path)

@@ -6,7 +6,13 @@ internal import Records
 /// The progress of a scrub.
 public struct ScrubCursor: Sendable, Equatable {
     var segment: Offset
+    /// The salt of the store, which compaction may have replaced since.
+    var salt: UInt64
     var position: UInt64
+
+    init(_ segment: Segment, position: UInt64) {
+        (self.segment, salt, self.position) = (segment.baseOffset, segment.header.salt, position)
+    }
 }
 
 /// The result of one scrub step.
@@ -49,15 +55,15 @@ extension LogSnapshot {
             segments.firstIndex { $0.baseOffset >= cursor?.segment ?? .zero } ?? segments.count
         for segment in segments[first...] {
             let start =
-                segment.baseOffset == cursor?.segment
+                segment.baseOffset == cursor?.segment && segment.header.salt == cursor?.salt
                 ? cursor?.position ?? UInt64(StoreHeader.size) : UInt64(StoreHeader.size)
             let reached = try scrub(segment, from: start, bytesMax: bytesMax, into: &step)
             if reached < segment.size {
-                step.next = ScrubCursor(segment: segment.baseOffset, position: reached)
+                step.next = ScrubCursor(segment, position: reached)
                 return step
             }
             if step.byteCount >= bytesMax {
-                step.next = ScrubCursor(segment: segment.baseOffset, position: segment.size)
+                step.next = ScrubCursor(segment, position: segment.size)
                 return step
             }
         }
@@ -95,7 +101,7 @@ extension LogSnapshot {
                 return segment.size
             case .frame(let frame):
                 expected = frame.endOffset
-                end = frame.kind == .gap ? nil : (frame.index.next, frame.endOffset)
+                end = frame.kind == .gap ? nil : (frame.nextIndex, frame.endOffset)
             case .flaw(let flaw, let header):
                 end = nil
                 let behind = before + UInt64(header.map { $0.frameLength } ?? 1)

@@ -120,7 +120,6 @@ public enum LogVerifier {
                 let position = scanner.position - UInt64(frame.payloadLength)
                 if frame.kind == .batch {
                     report.batchCount += 1
-                    report.recordCount += frame.recordCount
                     try lookInside(frame, at: position, scanner, store, &report)
                 } else if frame.kind == .gap {
                     report.givenUp.append(frame.baseOffset.rawValue..<frame.endOffset.rawValue)
@@ -142,6 +141,7 @@ public enum LogVerifier {
             try unsafe scanner.withBytes(at: position, count: frame.payloadLength) {
                 bytes -> BatchError? in
                 let header = unsafe BatchHeader(reading: bytes)
+                report.recordCount += Int(header.recordCount)
                 guard header.attributes.codec == CompressionCodec.none else { return nil }
                 do throws(BatchError) {
                     try unsafe RecordBatch.checkRecords(RecordBatch.records(of: bytes), of: header)

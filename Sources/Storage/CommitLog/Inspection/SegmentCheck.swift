@@ -55,7 +55,7 @@ package struct SegmentCheck: Sendable {
                 // Only a repair by hand writes gaps, into a log that no replica can copy.
                 guard frame.kind != .gap else { return ([], nil) }
                 guard frame.firstIndex == index else { throw error(.inputOutput) }
-                (index, offset) = (frame.index.next, frame.endOffset)
+                (index, offset) = (frame.nextIndex, frame.endOffset)
                 continue
             }
             let next = try scanner.seekFrame(from: start + 1)

@@ -19,12 +19,20 @@ extension BatchContent {
     public static func accept(
         _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec? = nil
     ) throws(BatchError) -> BatchBuffer {
+        try accept(batch, sizeMax: sizeMax, packedBy: codec, requiresKeys: false)
+    }
+
+    /// Checks a batch like ``accept(_:sizeMax:packedBy:)``, for a compacted log also that no key is null.
+    package static func accept(
+        _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, requiresKeys: Bool
+    ) throws(BatchError) -> BatchBuffer {
         let header = try unsafe RecordBatch.checkHeader(batch.bytes, sizeMax: sizeMax)
         return try unsafe withRecords(
             RecordBatch.records(of: batch.bytes), of: header,
             sizeMax: openedSizeMax(sizeMax)
         ) { records throws(BatchError) in
             let summary = try unsafe RecordBatch.summarize(records, of: header)
+            if requiresKeys, let index = summary.firstKeyless { throw .missingKey(at: Int(index)) }
             let attributes = BatchAttributes(
                 codec: codec ?? header.attributes.codec ?? CompressionCodec.none)
             var result = batch
@@ -47,7 +55,7 @@ extension BatchContent {
     }
 
     /// Compresses checked records, renumbering them first if their offsets are irregular.
-    private static func pack(
+    static func pack(
         _ records: UnsafeRawBufferPointer, isRegular: Bool, _ name: CompressionCodec
     ) throws(BatchError) -> [UInt8] {
         guard isRegular else {

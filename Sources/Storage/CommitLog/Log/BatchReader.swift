@@ -17,6 +17,8 @@ struct BatchReader {
 
     private var slices: [Range<Int>] = []
     private var nextOffset: Offset
+    /// The offset at which the next batch has to begin, after those that compaction has removed.
+    private var expected = Offset.zero
     private var byteCount = 0
     /// The number of bytes needed to parse the frame at the cursor, if the chunk is too short.
     private var frameLengthNeeded = 0
@@ -115,7 +117,10 @@ struct BatchReader {
                 flaw = (error, position + UInt64(cursor))
                 return cursor
             }
-            guard header.kind == .batch, header.endOffset > wanted else {
+            // Consumers need an empty batch only to reach the end; librdkafka fails after ten.
+            let isPassed = header.isEmptied && header.endOffset != snapshot.highWatermark
+            guard header.kind == .batch, header.endOffset > wanted, !isPassed else {
+                if header.isEmptied, header.baseOffset == expected { expected = header.endOffset }
                 cursor += header.frameLength
                 reached = max(reached, header.endOffset)
                 continue
@@ -127,7 +132,7 @@ struct BatchReader {
             }
             guard
                 slices.isEmpty
-                    || header.baseOffset == nextOffset
+                    || header.baseOffset == expected
                         && byteCount + header.payloadLength <= bytesMax
             else {
                 return cursor
@@ -144,7 +149,7 @@ struct BatchReader {
             }
             slices.append(payload)
             byteCount += header.payloadLength
-            nextOffset = header.endOffset
+            (nextOffset, expected) = (header.endOffset, header.endOffset)
             cursor += header.frameLength
         }
         if cursor < chunk.count { frameLengthNeeded = FrameHeader.size }

@@ -32,6 +32,14 @@ struct EnvelopeWalk {
         return nil
     }
 
+    /// The frame header of the next batch or skip; `nil` at the segment's end.
+    mutating func nextWithOffsets() throws(LogError) -> FrameHeader? {
+        while let frame = try next() {
+            if frame.kind == .batch || frame.kind == .skip { return frame }
+        }
+        return nil
+    }
+
     /// The next batch's frame header and batch header; `nil` at the segment's end.
     ///
     /// The batch header is not verified.

@@ -74,7 +74,7 @@ struct FrameBatch {
     private mutating func note(_ frame: FrameHeader) {
         headers.append(frame)
         byteCount += UInt64(frame.frameLength)
-        nextIndex = nextIndex.next
+        nextIndex = frame.nextIndex
         nextOffset = frame.endOffset
     }
 }

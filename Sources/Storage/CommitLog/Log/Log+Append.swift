@@ -79,9 +79,7 @@ extension Log {
             }
             let length = UInt64(FrameHeader.size + batch.count)
             let size = active.size + run.byteCount
-            if run.nextOffset > active.baseOffset, !awaitsRewrite,
-                size + length > UInt64(settings.segmentSizeMax) || segmentIsOld(now)
-            {
+            if shouldRoll(before: run.nextOffset, forSize: size + length, now: now) {
                 try write(run)
                 settled = outcomes.count
                 try roll(now: now)
@@ -113,8 +111,8 @@ extension Log {
             index: lastIndex, term: settings.commitRule == .byCaller ? termHistory.lastTerm : term,
             baseOffset: nextOffset, maxTimestamp: .none, durableIndex: syncedIndex,
             payloadChecksum: 0)
-        var bytes = [UInt8](repeating: 0, count: FrameHeader.size)
-        unsafe bytes.withUnsafeMutableBytes { unsafe mark.write(to: $0) }
+        var bytes: [UInt8] = []
+        mark.append(to: &bytes)
         let position = active.size
         do throws(FileError) {
             try active.store.write(bytes, at: position)
@@ -144,7 +142,7 @@ extension Log {
             if isReplicated {
                 termHistory.note(
                     term: header.term, index: header.index, offset: header.baseOffset)
-                tail.append(endOffset: header.endOffset)
+                tail.append(header)
             }
         }
         precondition(
@@ -201,6 +199,15 @@ extension Log {
     }
 
     // MARK: Rolling
+
+    /// Whether frames from an offset on, which would give the active segment a size, need a new one.
+    func shouldRoll(before offset: Offset, forSize size: UInt64, now: Timestamp) -> Bool {
+        let count = offset.distance(from: active.baseOffset)
+        guard count > 0, !awaitsRewrite else { return false }
+        // Skips cover many offsets with few bytes, and an index has 32 bits for them.
+        return size > UInt64(settings.segmentSizeMax) || count >= Int(UInt32.max)
+            || segmentIsOld(now)
+    }
 
     /// Whether the active segment has reached its maximum age.
     ///
@@ -286,8 +293,8 @@ extension FrameHeader {
             kind: .head, payloadLength: payload.count, recordCount: 0, group: group, salt: salt,
             index: index, term: termHistory.lastTerm, baseOffset: nextOffset, maxTimestamp: .none,
             durableIndex: durableIndex, payloadChecksum: CRC32C.checksum(payload))
-        var bytes = [UInt8](repeating: 0, count: Self.size)
-        unsafe bytes.withUnsafeMutableBytes { unsafe frame.write(to: $0) }
+        var bytes: [UInt8] = []
+        frame.append(to: &bytes)
         return bytes + payload
     }
 }

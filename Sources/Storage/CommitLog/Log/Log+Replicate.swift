@@ -52,9 +52,7 @@ extension Log {
         clock = now
         // All entries go to one segment, so that a single write succeeds or fails.
         let length = entries.reduce(UInt64(0)) { $0 + UInt64($1.size) }
-        if nextOffset > active.baseOffset, !awaitsRewrite,
-            active.size + length > UInt64(settings.segmentSizeMax) || segmentIsOld(now)
-        {
+        if shouldRoll(before: nextOffset, forSize: active.size + length, now: now) {
             try roll(now: now)
         }
         producers.expire(now: producerTime)
@@ -65,39 +63,41 @@ extension Log {
             guard header.isOfProducer else { continue }
             producers.note(header, at: entry.baseOffset, now: producerTime)
         }
+        var index = nextIndex
         try write(run)
-        var index = LogIndex(nextIndex.rawValue - UInt64(entries.count))
         for entry in entries {
             switch entry.kind {
             case .configuration: termHistory.noteConfiguration(entry.payload.array, at: index)
             case .start: noteStart(entry, at: index)
             default: break
             }
-            index = index.next
+            index = index.advanced(by: entry.span)
         }
         term = max(term, lastTerm)
     }
 
     /// Commits all entries up to an index, which makes their records visible.
     ///
-    /// Does nothing if they are committed already or the log has failed.
+    /// Does nothing if they are committed already or the log has failed. A skip is committed whole
+    /// or not at all.
     public func commit(upTo index: LogIndex) {
         requireCaller()
         precondition(index <= lastIndex, "entry \(index) is not in the log")
         guard index > commitIndex, state == .open else { return }
+        var index = index
         let end: Offset
         if let known = tail.endOffset(at: index) {
             end = known
         } else {
             do throws(LogError) {
-                end = try endOffset(at: index)
+                (index, end) = try boundary(at: index)
             } catch {
                 // Without the end offset the high watermark cannot move; the next commit tries
                 // again.
                 return
             }
         }
-        commitIndex = index
+        commitIndex = max(commitIndex, index)
         tail.removeThrough(index)
         highWatermark = max(highWatermark, end)
         if let start = pendingStarts.first, start.index <= index { applyStarts() }
@@ -112,9 +112,9 @@ extension Log {
             : DurableExtent(start: durableLogStart, index: syncedIndex, end: syncedOffset)
     }
 
-    /// The offset after an entry; reads the disk for entries that are no longer cached.
-    func endOffset(at index: LogIndex) throws(LogError) -> Offset {
-        try entryReader().endOffset(at: index, nextOffset: nextOffset)
+    /// The last entry up to an index that ends a frame, and the offset after it; reads the disk.
+    func boundary(at index: LogIndex) throws(LogError) -> (index: LogIndex, end: Offset) {
+        try entryReader().boundary(at: index, nextOffset: nextOffset)
     }
 
     /// A reader of the entries that the log has at this moment.

@@ -17,7 +17,7 @@ public import Records
 /// files while appends continue.
 ///
 /// Invariants, asserted where they could break:
-/// - offsets and indexes are dense and ascending, and no two records share one;
+/// - frames cover offsets and indexes densely and in order, and no two records share one;
 /// - the high watermark never falls, and never passes what the commit rule allows;
 /// - after a failed write or sync, nothing more is committed until the log is reopened;
 /// - the log start offset never falls, and never passes the high watermark.
@@ -128,6 +128,8 @@ public final class Log {
     var producerTime: Timestamp
     /// The last time passed to ``ageProducers(at:)``.
     var lastAgeing: Int64?
+    /// The progress of compaction.
+    var cleaning = CleaningState()
     /// The last checkpoint written; the template for one that only changes the term.
     var lastCheckpoint: Checkpoint?
 
@@ -234,12 +236,14 @@ public final class Log {
         logStartOffset = min(logStartOffset, highWatermark)
     }
 
-    /// Sets the commit index to the highest entry that is certainly committed: deleted entries and
-    /// the owner's hint.
+    /// Sets the commit index to the highest entry that is certainly committed: deleted and cleaned
+    /// entries, and the owner's hint.
     private func beginCommitted(_ hint: LogIndex) throws(LogError) {
+        try loadCleaningState()
         guard settings.commitRule == .byCaller else { return }
-        commitIndex = max(firstIndex.previous, min(hint, lastIndex), try lastIndexBelowLogStart())
-        highWatermark = try endOffset(at: commitIndex)
+        let cleaned = closed.last(where: \.isCleaned)?.header.cleaned?.nextIndex ?? firstIndex
+        let known = max(min(max(hint, cleaned.previous), lastIndex), try lastIndexBelowLogStart())
+        (commitIndex, highWatermark) = try boundary(at: max(firstIndex.previous, known))
         if state == .open { resumeStarts() }
     }
 
@@ -256,7 +260,7 @@ public final class Log {
         var walk = EnvelopeWalk(segment, from: place.position)
         var index = LogIndex.zero
         while let frame = try walk.next(), frame.baseOffset <= offset {
-            if frame.kind.isEntry { index = frame.index }
+            if frame.kind.isEntry { index = frame.nextIndex.previous }
         }
         return index
     }
@@ -268,7 +272,7 @@ public final class Log {
     public var snapshot: LogSnapshot {
         LogSnapshot(
             logStartOffset: logStartOffset, highWatermark: highWatermark,
-            damages: damages, size: size, closed: closed,
+            damages: damages, size: size, cleanOffset: cleaning.cleanOffset, closed: closed,
             active: active.view(in: directory, on: fileSystem, isClosed: false))
     }
 

@@ -33,6 +33,8 @@ public struct LogSettings: Sendable, Equatable {
     public var retentionAge: Int64?
     /// The minimum number of bytes to keep; `nil` for no limit by size.
     public var retentionSize: UInt64?
+    /// The settings of compaction, which only a replica's log has; `nil` for none.
+    package var compaction: CompactionSettings?
     /// Whether the log replaces the records' timestamps with the time of the append.
     public var stampsAppendTime = false
     /// The number of bytes between index entries: 1 KiB to 1 MiB.

@@ -88,7 +88,7 @@ extension LogSnapshot {
         var walk = EnvelopeWalk(segment, from: position)
         var best: Candidate?
         while let frame = try walk.nextBatch(), frame.endOffset <= highWatermark {
-            guard frame.endOffset > start else { continue }
+            guard frame.endOffset > start, !frame.isEmptied else { continue }
             if let best, best.frame.maxTimestamp >= frame.maxTimestamp { continue }
             best = Candidate(
                 frame: frame, position: walk.position - UInt64(frame.payloadLength),
@@ -107,7 +107,6 @@ extension LogSnapshot {
         let found = try unsafe withRecords(
             of: frame, at: candidate.position, in: candidate.segment, inflatedSizeMax
         ) { records, header throws(BatchError) -> (offsetDelta: Int32, timestamp: Timestamp)? in
-            guard !header.attributes.isLogAppendTime else { return (first, header.maxTimestamp) }
             var best: (offsetDelta: Int32, timestamp: Timestamp)?
             var cursor = unsafe RecordCursor(records)
             while let record = try cursor.next() {

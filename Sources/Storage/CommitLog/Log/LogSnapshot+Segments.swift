@@ -11,6 +11,8 @@ public struct SegmentFacts: Sendable, Equatable {
     public var size: UInt64
     /// The latest timestamp of the records; `.none` without one.
     public var maxTimestamp: Timestamp
+    /// Whether compaction has rewritten the segment.
+    public var isCleaned = false
 }
 
 extension LogSnapshot {
@@ -22,7 +24,8 @@ extension LogSnapshot {
             let end = next < segmentCount ? self.segment(next).baseOffset : highWatermark
             return SegmentFacts(
                 baseOffset: segment.baseOffset, endOffset: min(end, highWatermark),
-                size: segment.size, maxTimestamp: segment.maxTimestamp)
+                size: segment.size, maxTimestamp: segment.maxTimestamp, isCleaned: segment.isCleaned
+            )
         }
     }
 }

@@ -19,7 +19,7 @@ extension LogSnapshot {
             try segment.place(of: max(offset, segment.baseOffset))
         }
         var walk = EnvelopeWalk(segment, from: place.position)
-        while let frame = try walk.nextBatch(), frame.baseOffset <= offset {
+        while let frame = try walk.nextWithOffsets(), frame.baseOffset <= offset {
             if frame.endOffset > offset { return frame.term }
         }
         return nil
@@ -50,7 +50,7 @@ extension LogSnapshot {
     private func firstTerm(from number: Int) throws(LogError) -> Term? {
         for number in number..<segmentCount {
             var walk = EnvelopeWalk(segment(number), from: UInt64(StoreHeader.size))
-            if let first = try walk.nextBatch() { return first.term }
+            if let first = try walk.nextWithOffsets() { return first.term }
         }
         return nil
     }
@@ -64,11 +64,11 @@ extension LogSnapshot {
         let end = max(start, min(endOfRecords(in: segment), highWatermark).rawValue)
         let higher = try (start..<end).partitionPoint { offset throws(LogError) in
             var frames = try self.walk(of: Offset(offset), in: segment)
-            return try frames.nextBatch().map { $0.term <= term } ?? false
+            return try frames.nextWithOffsets().map { $0.term <= term } ?? false
         }
         var walk = try walk(of: Offset(max(start, higher - 1)), in: segment)
         var found: (term: Term, offset: Offset)?
-        while let frame = try walk.nextBatch() {
+        while let frame = try walk.nextWithOffsets() {
             guard frame.baseOffset < highWatermark else { break }
             guard frame.term <= term else {
                 // Count damaged records in between as part of the lower term.

@@ -18,6 +18,8 @@ public struct LogSnapshot: Sendable {
     /// The total size of all stores in bytes.
     public let size: UInt64
 
+    /// The offset below which compaction has left one record for each key; 0 if it has not run.
+    public let cleanOffset: Offset
     let closed: [Segment]
     let active: Segment
 
@@ -32,7 +34,8 @@ public struct LogSnapshot: Sendable {
         public var damagedIndex: Offset?
     }
 
-    /// Reads whole batches, starting with the batch that contains `offset`.
+    /// Reads whole batches, starting with the batch that contains `offset`, or the next one if
+    /// compaction has removed it.
     ///
     /// - Parameters:
     ///   - bytesMax: The approximate limit; the first batch is returned even if it is larger.

@@ -92,7 +92,7 @@ struct ProducerRecovery {
         // If retention removed the segment, the snapshot has to cover all records in it: an outdated
         // sequence number would have the producer's next batch refused.
         return segment.baseOffset == snapshot.segment
-            ? snapshot.position <= segment.size
+            ? snapshot.position <= segment.size && !segment.isCleaned
             : segment.header.baseIndex >= snapshot.nextIndex
                 && segment.baseOffset == snapshot.nextOffset
     }
@@ -133,6 +133,12 @@ extension ProducerSnapshot {
 extension BatchHeader {
     /// Whether the batch has a producer id with valid numbers.
     var isOfProducer: Bool {
-        producerID >= 0 && producerEpoch >= 0 && baseSequence >= 0 && recordCount > 0
+        producerID >= 0 && producerEpoch >= 0 && baseSequence >= 0 && lastOffsetDelta >= 0
+    }
+
+    /// The sequence number of the last record, which compaction may have removed; wraps around.
+    var lastSequence: Int32 {
+        precondition(baseSequence >= 0 && lastOffsetDelta >= 0, "a batch that was not checked")
+        return (baseSequence &+ lastOffsetDelta) & .max
     }
 }

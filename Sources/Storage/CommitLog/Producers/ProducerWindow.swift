@@ -38,14 +38,13 @@ struct ProducerWindow: Sendable {
         return places[number]
     }
 
+    /// Whether the batch at an offset is one of these.
+    func hasBatch(at offset: Offset) -> Bool {
+        (0..<count).contains { places[$0].baseOffset == offset }
+    }
+
     /// The next sequence number; wraps from 2^31 - 1 to 0.
     static func next(_ sequence: Int32) -> Int32 { sequence == .max ? 0 : sequence + 1 }
-
-    /// The sequence number of a batch's last record.
-    static func last(first: Int32, count: Int32) -> Int32 {
-        precondition(first >= 0 && count > 0, "a batch that was not checked")
-        return Int32((Int64(first) + Int64(count) - 1) & Int64(Int32.max))
-    }
 
     /// Checks a batch before it is appended.
     func judge(_ header: BatchHeader) -> ProducerVerdict {
@@ -56,7 +55,7 @@ struct ProducerWindow: Sendable {
         guard header.producerEpoch == epoch else {
             return first == 0 ? .new : .refused(.outOfOrder(expected: 0, received: first))
         }
-        let last = Self.last(first: first, count: header.recordCount)
+        let last = header.lastSequence
         // Start with the newest batch, which is the most likely to be retried.
         for number in (0..<count).reversed()
         where places[number].firstSequence == first && places[number].lastSequence == last {
@@ -80,7 +79,7 @@ struct ProducerWindow: Sendable {
         add(
             Batch(
                 firstSequence: header.baseSequence,
-                lastSequence: Self.last(first: header.baseSequence, count: header.recordCount),
+                lastSequence: header.lastSequence,
                 baseOffset: baseOffset),
             batchesMax: batchesMax)
         lastUse = now

@@ -36,6 +36,12 @@ extension Log {
     /// The paths of the stores, ascending.
     package var storePaths: [String] { segments.map(\.store.path) }
 
+    /// Whether a store of an earlier snapshot is still in the log, and not a replacement of it.
+    package func hasStore(_ path: String, of snapshot: LogSnapshot) -> Bool {
+        let earlier = (snapshot.closed + [snapshot.active]).first { $0.store.path == path }
+        return segments.contains { $0.header.salt == earlier?.header.salt }
+    }
+
     /// The path of the store with an entry.
     package func storePath(of index: LogIndex) -> String {
         let reader = entryReader()
@@ -73,7 +79,9 @@ extension Log {
         // A cut leaves no room for the entries, and no other replica need have an uncommitted one.
         let stated = number < closed.count ? segments[number + 1].header.previous?.size : nil
         let isShort = !found.isEmpty && stated ?? 0 > segments[number].size
-        guard isCut != true, !isShort, found.allSatisfy({ $0.last <= commitIndex }) else {
+        let isCleaned = segments[number].isCleaned && !found.isEmpty
+        guard isCut != true, !isShort, !isCleaned, found.allSatisfy({ $0.last <= commitIndex })
+        else {
             return .beyondRepair(
                 FileError(.read, check.segment.store.path, code: 0, reason: .inputOutput))
         }

@@ -55,7 +55,7 @@ extension Log {
         let region = regions[place]
         let number = segments.firstIndex { $0.baseOffset == region.segment }
         guard let number, index == region.first, entry.baseOffset == region.offset,
-            entry.endOffset <= region.endOffset,
+            !entry.isCleaned, entry.endOffset <= region.endOffset,
             index != region.last || entry.endOffset == region.endOffset,
             !region.isLate || region.start + UInt64(entry.size) <= region.end
         else {
@@ -67,6 +67,12 @@ extension Log {
         regions[place].offset = entry.endOffset
         if index == region.last { try finish(place, number) }
         noteDamages()
+    }
+
+    /// Whether compaction, here or at the entry's source, keeps it from replacing the damaged one.
+    package func isCleanedDifferently(_ entry: LogEntry, at index: LogIndex) -> Bool {
+        guard let region = regions.first(where: { $0.first == index }) else { return false }
+        return entry.isCleaned || region.isLate && region.start + UInt64(entry.size) > region.end
     }
 
     /// Runs a write into a damaged range; the log fails with it, unless the disk is full.
@@ -90,8 +96,8 @@ extension Log {
             group: group, salt: segment.header.salt, index: region.first, term: entry.term,
             baseOffset: entry.baseOffset, maxTimestamp: entry.maxTimestamp,
             durableIndex: region.first.previous, payloadChecksum: entry.payloadChecksum)
-        var bytes = [UInt8](repeating: 0, count: FrameHeader.size)
-        unsafe bytes.withUnsafeMutableBytes { unsafe frame.write(to: $0) }
+        var bytes: [UInt8] = []
+        frame.append(to: &bytes)
         bytes += entry.payload.array
         let end = region.start + UInt64(bytes.count)
         if end > region.end, region.end < segment.size {
@@ -145,8 +151,8 @@ extension Log {
             index: region.last, term: termHistory.term(at: region.last) ?? .zero,
             baseOffset: region.endOffset, maxTimestamp: .none, durableIndex: region.last,
             payloadChecksum: 0)
-        var bytes = [UInt8](repeating: 0, count: FrameHeader.size)
-        unsafe bytes.withUnsafeMutableBytes { unsafe mark.write(to: $0) }
+        var bytes: [UInt8] = []
+        mark.append(to: &bytes)
         let count = Int(region.end - region.start) / FrameHeader.size
         try segment.store.write(
             Array(repeatElement(bytes, count: count).joined()), at: region.start)

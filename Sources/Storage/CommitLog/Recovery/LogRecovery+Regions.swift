@@ -51,7 +51,8 @@ extension LogRecovery {
         var regions: [DamagedRegion] = []
         for number in firstSegment...lastSegment {
             let store = found[number].store
-            guard !store.headerIsRebuilt else { return nil }
+            // A copy from a replica that has cleaned less could bring back a deleted value.
+            guard !store.headerIsRebuilt, store.header.cleaned == nil else { return nil }
             let isFirst = number == firstSegment
             let isLast = number == lastSegment
             let next = isLast ? nil : found[number + 1].store.header

@@ -97,6 +97,7 @@ struct LogRecovery {
         }
         report.checkpointWasLost = checkpoint == nil
         if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
+        checkpoint = checkpoint.map(survey.movedPastCleaned)
         try chooseStart()
         try checkChain()
         try onDiskScan()
@@ -229,6 +230,7 @@ struct LogRecovery {
         guard let snapshot else { return true }
         return !survey.stores.contains {
             $0.header.baseOffset == snapshot.segment && $0.fileSize >= snapshot.position
+                && $0.header.cleaned == nil
         }
     }
 
@@ -282,6 +284,7 @@ struct LogRecovery {
                     "the first segments are missing")
             }
         }
+        report.damages += survey.damageAfterCleaned
         for (number, store) in stores.enumerated()
         where store.headerIsRebuilt && !isBelowStart(number) {
             let isVouchedFor = startPosition > UInt64(StoreHeader.size) && number == startSegment
@@ -296,10 +299,8 @@ struct LogRecovery {
             var end = store.fileSize
             if isBelowStart(number) {
                 // The removal of this segment, or of a later one, was interrupted.
-            } else if let previous = next.previous, previous.baseOffset == store.header.baseOffset,
-                previous.size <= store.fileSize
-            {
-                end = previous.size
+            } else if let stated = store.header.end(before: next), stated.size <= store.fileSize {
+                end = stated.size
             } else {
                 end = try findEnd(of: store, before: next)
             }
@@ -435,7 +436,7 @@ struct LogRecovery {
         _ frame: FrameHeader, at position: UInt64, _ scanner: StoreScanner
     ) throws(FileError) -> (index: LogIndex, offset: Offset) {
         switch frame.kind {
-        case .batch, .noOp, .configuration, .start: return (frame.index.next, frame.endOffset)
+        case .batch, .noOp, .configuration, .start, .skip: return (frame.nextIndex, frame.endOffset)
         case .mark, .head: return (frame.index.next, frame.baseOffset)
         case .gap:
             let payload = try unsafe scanner.withBytes(
@@ -562,6 +563,7 @@ extension LogRecovery {
     ///
     /// Removes later files first and syncs the directory, so that none of them reappears.
     private mutating func cut(after last: Int, at end: UInt64) throws(LogError) {
+        try onDisk { () throws(FileError) in try survey.removeSuperseded() }
         var removedAny = false
         for segment in found[min(last + 1, found.count)...].reversed() {
             report.cutBytes += segment.store.fileSize
@@ -612,9 +614,9 @@ extension LogRecovery {
             var segment = found[number]
             let isOnDisk = try saveIndex(of: &segment)
             let next = number + 1 < found.count ? found[number + 1].store.header : nil
+            let stated = segment.store.header.cleaned?.maxTimestamp ?? next?.previous?.maxTimestamp
             let maxTimestamp =
-                segment.wasScanned
-                ? segment.builder.maxTimestampOrNone : next?.previous?.maxTimestamp ?? .none
+                segment.wasScanned ? segment.builder.maxTimestampOrNone : stated ?? .none
             closed.append(
                 Segment(
                     directory: directory, fileSystem: fileSystem, store: segment.store.file,

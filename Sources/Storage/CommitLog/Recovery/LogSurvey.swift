@@ -24,7 +24,14 @@ struct LogSurvey {
     var unfinished: [Offset] = []
     /// Index files without a store, and temporary files of interrupted replacements.
     var orphans: [String] = []
+    /// Stores that a cleaned one has replaced, whose removal was interrupted.
+    var superseded: [Offset] = []
     var checkpoint = Checkpoint.Content.none
+
+    private static let temporaryNames = [
+        SegmentName.rewritten, SegmentName.newCheckpoint, SegmentName.cleaning,
+        CleaningState.newName,
+    ]
 
     /// Reads the headers of all stores and the checkpoint; changes nothing.
     init(
@@ -38,19 +45,19 @@ struct LogSurvey {
         for name in names {
             if let base = SegmentName.base(of: name, suffix: SegmentName.storeSuffix) {
                 bases.append(base)
-            } else if SegmentName.base(of: name, suffix: SegmentName.indexSuffix) == nil,
-                SegmentName.base(of: name, suffix: SegmentName.timeIndexSuffix) == nil,
-                name != SegmentName.checkpoint, name != ProducerSnapshot.name,
-                name != ProducerSnapshot.newName, name != TermHistoryRecovery.name,
-                name != TermHistoryRecovery.newName, name != SegmentName.rewritten,
-                name != SegmentName.newCheckpoint
-            {
+            } else if !LogReset.isOfLog(name), !Self.temporaryNames.contains(name) {
                 strayNames.append(name)
             }
         }
-        for base in bases { try examine(base) }
+        for base in bases {
+            if let end = stores.last?.header.cleaned, base < end.nextOffset {
+                superseded.append(base)
+            } else {
+                try examine(base)
+            }
+        }
         findOrphans(names, bases: bases)
-        orphans += names.filter { $0 == SegmentName.rewritten || $0 == SegmentName.newCheckpoint }
+        orphans += names.filter(Self.temporaryNames.contains)
         if names.contains(SegmentName.checkpoint) { try readCheckpoint() }
     }
 

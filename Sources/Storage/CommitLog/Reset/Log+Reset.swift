@@ -94,6 +94,7 @@ extension Log {
         durableLogStart = header.baseOffset
         tail = UncommittedTail(firstIndex: nextIndex)
         pendingStarts = []
+        cleaning = CleaningState()
         producers = ProducerTable(limits: settings.producerLimits)
         term = termHistory.lastTerm
         clock = now

@@ -119,7 +119,7 @@ enum LogReset {
         let names = [
             SegmentName.checkpoint, ProducerSnapshot.name, ProducerSnapshot.newName,
             TermHistoryRecovery.name, TermHistoryRecovery.newName, SegmentName.rewritten,
-            SegmentName.newCheckpoint,
+            SegmentName.newCheckpoint, CleaningState.name,
         ]
         return names.contains(name)
             || suffixes.contains { SegmentName.base(of: name, suffix: $0) != nil }

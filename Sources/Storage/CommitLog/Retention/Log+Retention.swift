@@ -78,7 +78,7 @@ extension Log {
     }
 
     /// The time from which the age of a closed segment is measured.
-    private func newestTime(of number: Int, _ now: Timestamp) -> Timestamp {
+    func newestTime(of number: Int, _ now: Timestamp) -> Timestamp {
         let stated = closed[number].maxTimestamp
         guard stated == .none || stated > now else { return stated }
         // The segment was last appended to before the next one was created. Ignore creation times
@@ -132,8 +132,11 @@ extension Log {
     }
 
     /// The index of the first entry after a closed segment.
-    private func nextBaseIndex(_ number: Int) -> LogIndex {
-        (number + 1 < closed.count ? closed[number + 1].header : active.header).baseIndex
+    private func nextBaseIndex(_ number: Int) -> LogIndex { header(after: number).baseIndex }
+
+    /// The header of the segment that follows a closed one.
+    func header(after number: Int) -> StoreHeader {
+        number + 1 < closed.count ? closed[number + 1].header : active.header
     }
 
     /// Drops segments below the log start whose successor is missing: their removal was
@@ -141,9 +144,8 @@ extension Log {
     func dropBelowHoles() {
         guard settings.commitRule == .byCaller else { return }
         for number in closed.indices.reversed() {
-            let next = number + 1 < closed.count ? closed[number + 1].header : active.header
-            guard next.baseOffset <= logStartOffset,
-                next.previous.map({ $0.baseOffset != closed[number].baseOffset }) ?? true
+            let next = header(after: number)
+            guard next.baseOffset <= logStartOffset, closed[number].header.end(before: next) == nil
             else { continue }
             for segment in closed[...number] {
                 removable.append(RemovableSegment(segment: segment, end: next.baseOffset))
@@ -203,5 +205,11 @@ public struct SegmentRemoval: Sendable {
         } catch {
             return .failure(error)
         }
+    }
+
+    /// Deletes the files of segments that were merged into a cleaned store, once its name is durable.
+    func runAfterSwap() throws(FileError) {
+        try fileSystem.syncDirectory(directory)
+        try run().get()
     }
 }

@@ -21,6 +21,9 @@ struct Segment: Sendable {
 
     var baseOffset: Offset { header.baseOffset }
 
+    /// Whether compaction has written the store.
+    var isCleaned: Bool { header.cleaned != nil }
+
     /// The result of a look-up.
     struct Place {
         /// The position at which to start reading.

@@ -12,6 +12,8 @@ enum SegmentName {
     static let newCheckpoint = "checkpoint.new"
     /// The temporary name of a store that replaces another one.
     static let rewritten = "rewrite.new"
+    /// The temporary name of a store that compaction is writing.
+    static let cleaning = "clean.new"
 
     static func store(_ base: Offset) -> String { digits(base) + storeSuffix }
     static func index(_ base: Offset) -> String { digits(base) + indexSuffix }

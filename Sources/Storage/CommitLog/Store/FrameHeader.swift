@@ -25,6 +25,8 @@ public import Records
 /// header and are compared with it, so every byte is checked and none is hashed twice. The payload
 /// checksum of all other kinds covers the whole payload.
 ///
+/// A skip has no payload. In place of a timestamp it states the number of entries that it covers.
+///
 /// Each segment has its own salt, so recovery cannot mistake stale bytes of an older file for
 /// frames of this one. The group hash identifies the log and exposes writes to a wrong file. The
 /// durable index is the highest index known to be synced when the frame was written; with it,
@@ -53,11 +55,13 @@ public struct FrameHeader: Sendable, Equatable {
         /// The log's new start offset, which applies once this entry is committed. Has an index and no
         /// offset.
         case start = 7
+        /// Consecutive committed batches of one term, which compaction has removed.
+        case skip = 8
 
         /// Whether a frame of this kind is an entry and has an index.
         public var isEntry: Bool {
             switch self {
-            case .batch, .gap, .noOp, .configuration, .start: true
+            case .batch, .gap, .noOp, .configuration, .start, .skip: true
             case .mark, .head: false
             }
         }
@@ -66,7 +70,7 @@ public struct FrameHeader: Sendable, Equatable {
         var isControlEntry: Bool {
             switch self {
             case .noOp, .configuration, .start: true
-            case .batch, .mark, .gap, .head: false
+            case .batch, .mark, .gap, .head, .skip: false
             }
         }
     }
@@ -90,6 +94,18 @@ public struct FrameHeader: Sendable, Equatable {
 
     /// The index of the first entry from this frame on: its own, or that of the next entry.
     var firstIndex: LogIndex { kind.isEntry ? index : index.next }
+
+    /// The number of entries that an entry's frame covers: more than one only for a skip.
+    public var span: Int { kind == .skip ? Int(maxTimestamp.rawValue) : 1 }
+
+    /// The index of the first entry after this frame, unless it is a gap.
+    var nextIndex: LogIndex { index.advanced(by: span) }
+
+    /// The most entries, and the most offsets, that one skip covers.
+    static let spanMax = Int(Int32.max)
+
+    /// Whether the frame has no records, although it covers offsets that are not lost.
+    var isEmptied: Bool { kind == .skip || kind == .batch && payloadLength == BatchHeader.size }
 
     init(
         kind: Kind, payloadLength: Int, recordCount: Int, group: UInt64, salt: UInt64,
@@ -127,6 +143,15 @@ public struct FrameHeader: Sendable, Equatable {
         unsafe bytes.storeBigEndian(payloadChecksum, at: 72)
         let checksum = unsafe CRC32C.checksum(UnsafeRawBufferPointer(rebasing: bytes[..<76]))
         unsafe bytes.storeBigEndian(checksum, at: 76)
+    }
+
+    /// Appends the header with its checksum.
+    func append(to bytes: inout [UInt8]) {
+        bytes += repeatElement(0, count: Self.size)
+        unsafe bytes.withUnsafeMutableBytes { all in
+            unsafe write(
+                to: UnsafeMutableRawBufferPointer(rebasing: all[(all.count - Self.size)...]))
+        }
     }
 
     /// The header checksum, which identifies this frame.
@@ -200,6 +225,9 @@ public struct FrameHeader: Sendable, Equatable {
             payloadLength >= BatchHeader.size && recordCount > 0 && durableIndex < index
         case .mark: payloadLength == 0 && recordCount == 0 && durableIndex <= index
         case .gap: payloadLength >= GapPayload.size
+        case .skip:
+            payloadLength == 0 && (1...Int64(Self.spanMax)).contains(maxTimestamp.rawValue)
+                && recordCount <= Self.spanMax && durableIndex < index && nextIndex <= .max
         case .noOp, .configuration:
             payloadLength <= TermHistory.payloadSizeMax && recordCount == 0 && durableIndex < index
         case .start:

@@ -18,12 +18,17 @@ public import Records
 ///
 /// Each header states the size of the preceding store, so recovery can detect a store that is
 /// missing, truncated or misplaced without reading it.
+///
+/// A store that compaction has written has version 2, and states its own end instead: at 48 the next
+/// offset, at 56 its size, at 64 its max timestamp, and at 80 the next index.
 public struct StoreHeader: Sendable, Equatable {
     /// The size of the header in bytes, which is the position of the first frame.
     public static let size = 96
     static let magicValue: UInt64 = 0x4357_5354_4f52_4531
-    /// The version that is written, and the highest that can be read.
+    /// The version of a store that is appended to.
     public static let versionValue: UInt32 = 1
+    /// The version of a cleaned store, and the highest that can be read.
+    private static let cleanedVersionValue: UInt32 = 2
 
     public var group: UInt64
     public var salt: UInt64
@@ -33,12 +38,37 @@ public struct StoreHeader: Sendable, Equatable {
     public var created: Timestamp
     /// Raised in place before bytes change that a write-ahead log may have recorded.
     var generation: UInt64 = 0
+    /// The end of a cleaned store, which has neither ``previous`` nor a generation.
+    var cleaned: End?
+
+    /// Whether compaction has written the store.
+    package var isCleaned: Bool { cleaned != nil }
+
+    /// The format version of the store.
+    public var version: UInt32 { cleaned == nil ? Self.versionValue : Self.cleanedVersionValue }
+
+    /// The end of a store that never changes.
+    struct End: Sendable, Equatable {
+        var size: UInt64
+        var nextIndex: LogIndex
+        var nextOffset: Offset
+        var maxTimestamp: Timestamp
+    }
 
     /// A description of the preceding segment.
     public struct Previous: Sendable, Equatable {
         public var baseOffset: Offset
         public var size: UInt64
         public var maxTimestamp: Timestamp
+    }
+
+    /// The end of this store, as it or its successor states it; `nil` if another store lay in between.
+    func end(before next: StoreHeader) -> End? {
+        if let cleaned { return cleaned.nextOffset == next.baseOffset ? cleaned : nil }
+        guard let previous = next.previous, previous.baseOffset == baseOffset else { return nil }
+        return End(
+            size: previous.size, nextIndex: next.baseIndex, nextOffset: next.baseOffset,
+            maxTimestamp: previous.maxTimestamp)
     }
 
     /// A defect in a store's header.
@@ -57,17 +87,17 @@ public struct StoreHeader: Sendable, Equatable {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.size)
         bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(Self.versionValue)
+        bytes.appendBigEndian(version)
         bytes.appendBigEndian(UInt32(0))
         bytes.appendBigEndian(group)
         bytes.appendBigEndian(salt)
         bytes.appendBigEndian(baseOffset.rawValue)
         bytes.appendBigEndian(baseIndex.rawValue)
-        bytes.appendBigEndian(previous?.baseOffset.rawValue ?? -1)
-        bytes.appendBigEndian(previous?.size ?? 0)
-        bytes.appendBigEndian(previous?.maxTimestamp.rawValue ?? -1)
+        bytes.appendBigEndian((cleaned?.nextOffset ?? previous?.baseOffset)?.rawValue ?? -1)
+        bytes.appendBigEndian(cleaned?.size ?? previous?.size ?? 0)
+        bytes.appendBigEndian((cleaned?.maxTimestamp ?? previous?.maxTimestamp)?.rawValue ?? -1)
         bytes.appendBigEndian(created.rawValue)
-        bytes.appendBigEndian(generation)
+        bytes.appendBigEndian(cleaned?.nextIndex.rawValue ?? generation)
         bytes.appendBigEndian(UInt32(0))
         bytes.appendBigEndian(CRC32C.checksum(bytes))
         return bytes
@@ -100,7 +130,7 @@ public struct StoreHeader: Sendable, Equatable {
         let stated: UInt32 = unsafe bytes.bigEndian(at: 92)
         let isSound =
             unsafe CRC32C.checksum(UnsafeRawBufferPointer(rebasing: bytes[..<92])) == stated
-        guard version <= Self.versionValue else {
+        guard version <= Self.cleanedVersionValue else {
             throw isSound ? .unsupportedVersion(version) : .checksum
         }
         guard isSound else { throw .checksum }
@@ -108,14 +138,23 @@ public struct StoreHeader: Sendable, Equatable {
         salt = unsafe bytes.bigEndian(at: 24)
         baseOffset = unsafe Offset(bytes.bigEndian(at: 32, as: Int64.self))
         baseIndex = unsafe LogIndex(bytes.bigEndian(at: 40, as: UInt64.self))
-        let previousBase = unsafe Offset(bytes.bigEndian(at: 48, as: Int64.self))
-        if previousBase >= .zero {
-            previous = unsafe Previous(
-                baseOffset: previousBase, size: bytes.bigEndian(at: 56),
-                maxTimestamp: Timestamp(rawValue: bytes.bigEndian(at: 64)))
-        }
         created = unsafe Timestamp(rawValue: bytes.bigEndian(at: 72))
-        generation = unsafe bytes.bigEndian(at: 80)
+        let offset = unsafe Offset(bytes.bigEndian(at: 48, as: Int64.self))
+        let size: UInt64 = unsafe bytes.bigEndian(at: 56)
+        let time = unsafe Timestamp(rawValue: bytes.bigEndian(at: 64))
+        let number: UInt64 = unsafe bytes.bigEndian(at: 80)
+        if version == Self.cleanedVersionValue {
+            guard offset > baseOffset, offset.isPossible, number > baseIndex.rawValue,
+                LogIndex(number) <= .max, size > UInt64(Self.size)
+            else { throw .implausible }
+            cleaned = End(
+                size: size, nextIndex: LogIndex(number), nextOffset: offset, maxTimestamp: time)
+        } else {
+            if offset >= .zero {
+                previous = Previous(baseOffset: offset, size: size, maxTimestamp: time)
+            }
+            generation = number
+        }
         guard group == nil || group == self.group else { throw .foreign }
         guard baseOffset.isPossible, baseIndex > .zero, baseIndex <= .max else {
             throw .implausible

@@ -102,7 +102,7 @@ struct TermHistoryRecovery {
         while let frame = try walk.next() {
             // Skip gap frames, which have no term of their own, and stale bytes.
             guard frame.kind.isEntry, frame.kind != .gap, frame.index >= nextIndex else { continue }
-            nextIndex = frame.index.next
+            nextIndex = frame.nextIndex
             termHistory.note(term: frame.term, index: frame.index, offset: frame.baseOffset)
             guard frame.kind == .configuration || frame.kind == .start,
                 let payload = try walk.payload(of: frame)

@@ -31,6 +31,7 @@ extension ScenarioRunner {
             "begin behind \(snapshot.lastIndex)/\(snapshot.lastTerm) \(snapshot.configuration)"
         case .timeoutNow: "campaign now"
         case .notMember: "not a member"
+        case .cleaning(let note): "cleaning \(note)"
         case .repairRequest(let request): "repair \(request.first)…\(request.last)?"
         case .repair(let repair): "repair \(repair.first) +\(repair.entries.count)"
         }

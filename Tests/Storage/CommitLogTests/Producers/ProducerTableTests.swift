@@ -104,6 +104,7 @@ struct ProducerTableTests {
             var header = header(Int64.random(in: 0..<6, using: &random), 0)
             header.producerEpoch = Int16.random(in: 0..<3, using: &random) / 2
             header.recordCount = Int32.random(in: 1..<4, using: &random)
+            header.lastOffsetDelta = header.recordCount - 1
             switch Int.random(in: 0..<10, using: &random) {
             case 0: header.baseSequence = Int32.random(in: 0..<20, using: &random)
             case 1: header.baseSequence = .max - Int32.random(in: 0..<5, using: &random)
@@ -112,8 +113,7 @@ struct ProducerTableTests {
             default:
                 if let last = sent.last(where: { $0.producerID == header.producerID }) {
                     header.producerEpoch = last.producerEpoch
-                    header.baseSequence = ProducerWindow.next(
-                        ProducerWindow.last(first: last.baseSequence, count: last.recordCount))
+                    header.baseSequence = ProducerWindow.next(last.lastSequence)
                 }
             }
             let verdict = table.judge(header)

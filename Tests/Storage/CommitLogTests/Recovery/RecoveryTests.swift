@@ -226,10 +226,10 @@ struct RecoveryTests {
         let harness = try killed(10)
         let path = LogHarness.store(0)
         harness.disk.mutate(path) { bytes in
-            bytes[11] = 2
+            bytes[11] = 3
             bytes.replaceSubrange(92..<96, with: checksum(Array(bytes[..<92])))
         }
-        #expect(throws: LogError.unsupportedFormat(path: path, version: 2)) {
+        #expect(throws: LogError.unsupportedFormat(path: path, version: 3)) {
             _ = try reopen(harness)
         }
     }

@@ -118,6 +118,7 @@ extension CoreNode {
             "snapshot \(snapshot.lastIndex)/\(snapshot.lastTerm) \(snapshot.configuration)"
         case .timeoutNow: "timeoutNow"
         case .notMember: "notMember"
+        case .cleaning(let note): "cleaning \(note)"
         case .repairRequest(let request): "repair? \(request.first)...\(request.last)"
         case .repair(let repair): "repair \(repair.first) \(repair.entries.count) entries"
         }

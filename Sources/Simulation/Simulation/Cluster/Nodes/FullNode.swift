@@ -456,7 +456,8 @@ struct FullNode: SimulatedNode {
             outputs.append(.wrote(from: index, truncates: true))
         case .observed(.installedSnapshot): outputs.append(.reset)
         case .observed(.halted(let reason)): preconditionFailure("a replica halts: \(reason)")
-        case .observed, .diskFull, .housekeepingFailed, .transferEnded, .unreadable, .repaired:
+        case .observed, .diskFull, .housekeepingFailed, .transferEnded, .unreadable, .repaired,
+            .unrepairable:
             break
         }
     }

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Disk
+internal import Records
+
+/// Writes the store that replaces some segments, under a temporary name.
+struct CleanedStoreWriter {
+    /// The bytes after which the file is synced, so that appends never wait behind a large flush.
+    private static let unsyncedMax: UInt64 = 8 << 20
+
+    private(set) var header: StoreHeader
+    private(set) var index: IndexBuilder
+    private let file: any File
+    private let indexInterval: Int
+    /// The frames that follow the written bytes.
+    private var buffer: [UInt8] = []
+    private var writtenSize = UInt64(StoreHeader.size)
+    private var syncedSize: UInt64 = 0
+    /// The last frame, if it is a skip that the next one may extend.
+    private var skip: FrameHeader?
+
+    /// Creates the file for a store that begins like a segment.
+    init(replacing first: Segment, salt: UInt64, indexInterval: Int) throws(FileError) {
+        let old = first.header
+        header = StoreHeader(
+            group: old.group, salt: salt, baseOffset: old.baseOffset, baseIndex: old.baseIndex,
+            previous: nil, created: old.created)
+        index = IndexBuilder(baseOffset: old.baseOffset, baseIndex: old.baseIndex)
+        self.indexInterval = indexInterval
+        try Self.discard(in: first.directory, on: first.fileSystem)
+        file = try first.fileSystem.open(first.directory + "/" + SegmentName.cleaning, .create)
+    }
+
+    /// Removes the file of an unfinished store, if there is one.
+    static func discard(in directory: String, on fileSystem: any FileSystem) throws(FileError) {
+        let path = directory + "/" + SegmentName.cleaning
+        if try fileSystem.status(of: path) != nil { try fileSystem.remove(path) }
+    }
+
+    /// The size of the store so far.
+    var size: UInt64 { writtenSize + UInt64(buffer.count) }
+
+    /// Adds a frame as it is; of the frames without an index only the first head is needed.
+    mutating func copy(_ frame: FrameHeader, _ payload: UnsafeRawBufferPointer) {
+        guard frame.kind != .skip else { return addSkip(for: frame) }
+        guard frame.kind.isEntry || frame.kind == .head && frame.firstIndex == header.baseIndex
+        else { return }
+        endSkip()
+        add(frame)
+        unsafe buffer.append(contentsOf: payload)
+    }
+
+    /// Adds another batch in place of a frame's own.
+    mutating func replace(_ frame: FrameHeader, by batch: [UInt8]) {
+        unsafe batch.withUnsafeBytes { payload in
+            let stated = unsafe BatchHeader(reading: payload)
+            var frame = frame
+            (frame.payloadLength, frame.payloadChecksum) = (payload.count, stated.checksum)
+            frame.maxTimestamp = stated.maxTimestamp
+            unsafe copy(frame, payload)
+        }
+    }
+
+    /// Covers the entries of a frame by a skip.
+    mutating func addSkip(for frame: FrameHeader) {
+        if let last = skip,
+            last.term != frame.term || last.span + frame.span > FrameHeader.spanMax
+                || last.recordCount + frame.recordCount > FrameHeader.spanMax
+        {
+            endSkip()
+        }
+        var next = skip ?? frame
+        next.recordCount = frame.endOffset.distance(from: next.baseOffset)
+        next.maxTimestamp = Timestamp(rawValue: Int64(frame.nextIndex.distance(from: next.index)))
+        (next.kind, next.payloadLength, next.payloadChecksum) = (.skip, 0, 0)
+        skip = next
+    }
+
+    private mutating func endSkip() {
+        if let frame = skip.take() { add(frame) }
+    }
+
+    private mutating func add(_ frame: FrameHeader) {
+        var frame = frame
+        (frame.salt, frame.durableIndex) = (header.salt, frame.firstIndex.previous)
+        index.note(frame, at: size, interval: indexInterval)
+        frame.append(to: &buffer)
+    }
+
+    /// Writes the frames so far.
+    mutating func flush() throws(FileError) {
+        guard !buffer.isEmpty else { return }
+        try file.write(buffer, at: writtenSize)
+        writtenSize = size
+        buffer.removeAll(keepingCapacity: true)
+        guard writtenSize - syncedSize >= Self.unsyncedMax else { return }
+        try file.sync()
+        syncedSize = writtenSize
+    }
+
+    /// Completes the store, which ends where its last input does, and makes its content durable.
+    mutating func finish(after last: FrameSource.Input) throws(FileError) {
+        endSkip()
+        try flush()
+        header.cleaned = StoreHeader.End(
+            size: size, nextIndex: last.nextIndex, nextOffset: last.nextOffset,
+            maxTimestamp: index.maxTimestampOrNone)
+        try file.write(header.encoded, at: 0)
+        try file.sync()
+    }
+}

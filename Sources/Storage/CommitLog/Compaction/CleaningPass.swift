@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import Disk
+internal import Records
+
+/// The resources of a ``CleaningPass``, in bytes.
+package struct CleaningLimits: Sendable, Equatable {
+    /// The largest size of the table of keys.
+    package var memory = 128 << 20
+    /// The approximate amount to read in one step.
+    package var stepSize = 2 << 20
+    /// The free disk space below which a pass gives up.
+    package var freeMin: UInt64 = 0
+
+    /// The default limits.
+    package init() {}
+}
+
+/// One pass of compaction over a log's closed segments, in bounded steps.
+///
+/// ```
+/// map the keys of the dirty part ──▶ for each run of segments ──────────────▶ write `cleaned`
+///                                    write clean.new ─▶ swap ─▶ remove the rest
+/// ```
+///
+/// Any thread may run a ``step()``; the log's owner then calls ``Log/advance(_:)``, which makes the swaps.
+///
+/// `@unchecked Sendable`: one owner at a time. The log's owner hands the pass to the thread that runs a
+/// step, and does not touch it until that thread hands it back.
+package final class CleaningPass: @unchecked Sendable {
+    /// The work of a pass, as the log has planned it.
+    struct Plan {
+        let directory: String
+        let fileSystem: any FileSystem
+        let group: UInt64
+        let settings: LogSettings
+        /// The segments from the log's first one on.
+        let inputs: [FrameSource.Input]
+        /// The offsets whose keys are mapped, as far as the table has room.
+        let dirty: Range<Offset>
+        let purgeOffset: Offset
+        let producers: ProducerTable
+        /// The last entry that the producers include, and its term.
+        let last: (index: LogIndex, term: Term?)
+        let state: CleaningState
+    }
+
+    /// The next thing to do.
+    enum Phase {
+        case starting
+        case mapping
+        /// Begin with the next run of segments, or end the pass.
+        case choosing
+        /// Find out whether a cleaned segment has to change at all.
+        case checking
+        case writing
+        case swapping(CleanedStoreWriter)
+        case removing
+        case finished(CleaningState)
+    }
+
+    let plan: Plan
+    var phase = Phase.starting
+    /// The places of the inputs that are being cleaned into one store.
+    private(set) var run = 0..<0
+    private let limits: CleaningLimits
+    private var random: SplitMix64
+    private var source = FrameSource([])
+    private var offsets: OffsetMap?
+    private var filter: BatchFilter?
+    private var writer: CleanedStoreWriter?
+
+    /// The bytes that the pass has read and written.
+    package private(set) var (readBytes, writtenBytes) = (0, 0)
+
+    init(_ plan: Plan, limits: CleaningLimits, seed: UInt64) {
+        self.plan = plan
+        self.limits = limits
+        random = SplitMix64(seed: seed)
+    }
+
+    /// Does the next part of the work; blocks.
+    ///
+    /// After an error the pass is over, and the log is as correct as before.
+    package func step() throws(LogError) {
+        do throws(LogError) {
+            let limit = readBytes + max(1, limits.stepSize)
+            while readBytes < limit, try work(until: limit) {}
+        } catch {
+            discard()
+            if case .file(let cause) = error, cause.reason == .noSpace { throw .diskFull(cause) }
+            throw error
+        }
+    }
+
+    /// Removes the unfinished store of a pass that is given up; blocks.
+    package func discard() {
+        (writer, phase) = (nil, .choosing)
+        // The next pass or start removes it.
+        try? CleanedStoreWriter.discard(in: plan.directory, on: plan.fileSystem)
+    }
+
+    /// Works in the present phase; returns false if the log's owner has to go on.
+    private func work(until limit: Int) throws(LogError) -> Bool {
+        switch phase {
+        case .starting: start()
+        case .mapping: try map(until: limit)
+        case .choosing: try onDisk(choose)
+        case .checking: try check(until: limit)
+        case .writing: try write(until: limit)
+        case .removing:
+            let bases = plan.inputs[run].dropFirst().map(\.segment.baseOffset)
+            try onDisk(
+                SegmentRemoval(directory: plan.directory, fileSystem: plan.fileSystem, bases: bases)
+                    .runAfterSwap)
+            phase = .choosing
+            // Each run counts as a step, however small it is.
+            return false
+        case .swapping, .finished: return false
+        }
+        return true
+    }
+
+    private func nextFrame() throws(LogError) -> FrameHeader? {
+        let frame = try source.next()
+        readBytes += frame?.frameLength ?? 0
+        return frame
+    }
+
+    // MARK: Mapping
+
+    private func start() {
+        let dirty = plan.dirty
+        offsets = OffsetMap(
+            keysMax: min(dirty.upperBound.distance(from: dirty.lowerBound), limits.memory),
+            memory: limits.memory, hasher: SipHash(key: (random.next(), random.next())))
+        source = FrameSource(
+            dirty.isEmpty ? [] : plan.inputs.drop { $0.nextOffset <= dirty.lowerBound })
+        phase = .mapping
+    }
+
+    private func map(until limit: Int) throws(LogError) {
+        while readBytes < limit {
+            guard let frame = try nextFrame(), frame.baseOffset < plan.dirty.upperBound else {
+                return endMapping(at: plan.dirty.upperBound)
+            }
+            guard frame.kind == .batch, frame.endOffset > plan.dirty.lowerBound else { continue }
+            let overflow = try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
+                try unsafe offsets?.insert(batch: batch, within: plan.dirty)
+            }
+            if let overflow { return endMapping(at: overflow) }
+        }
+    }
+
+    private func endMapping(at end: Offset) {
+        filter = offsets.take().map {
+            BatchFilter(
+                end: end, purgeOffset: plan.purgeOffset, producers: plan.producers, offsets: $0)
+        }
+        phase = .choosing
+    }
+
+    // MARK: Rewriting
+
+    private func choose() throws(FileError) {
+        let end = filter?.end ?? plan.dirty.lowerBound
+        let rest = plan.inputs[run.upperBound...].prefix { $0.segment.baseOffset < end }
+        guard let first = rest.first else { return try finish(at: end) }
+        run = rest.startIndex..<(rest.startIndex + Self.mergeCount(of: rest, plan.settings))
+        if run.count == 1, first.segment.isCleaned {
+            (source, phase) = (FrameSource(plan.inputs[run]), .checking)
+        } else {
+            try beginWriting()
+        }
+    }
+
+    /// The number of leading segments that become one.
+    private static func mergeCount(
+        of inputs: ArraySlice<FrameSource.Input>, _ settings: LogSettings
+    ) -> Int {
+        guard let first = inputs.first?.segment.header else { return 0 }
+        let expires = settings.retentionAge != nil
+        var size: UInt64 = 0
+        let fitting = inputs.prefix { input in
+            size += input.segment.size
+            // Retention deletes a segment only once its newest record has expired.
+            let time = input.segment.header.created.milliseconds(since: first.created)
+            return size <= UInt64(settings.segmentSizeMax)
+                && input.nextOffset.distance(from: first.baseOffset) <= Int(UInt32.max)
+                && (!expires || time < settings.segmentAgeMax)
+        }
+        return max(1, fitting.count)
+    }
+
+    private func verdict(on frame: FrameHeader) throws(LogError) -> BatchFilter.Verdict {
+        guard frame.kind == .batch else { return .unchanged }
+        return try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
+            try unsafe filter?.judge(batch) ?? .unchanged
+        }
+    }
+
+    private func check(until limit: Int) throws(LogError) {
+        while readBytes < limit {
+            guard let frame = try nextFrame() else {
+                phase = .choosing
+                return
+            }
+            guard case .unchanged = try verdict(on: frame) else { return try onDisk(beginWriting) }
+        }
+    }
+
+    private func beginWriting() throws(FileError) {
+        writer = try CleanedStoreWriter(
+            replacing: plan.inputs[run.lowerBound].segment, salt: random.next(),
+            indexInterval: plan.settings.indexInterval)
+        (source, phase) = (FrameSource(plan.inputs[run]), .writing)
+    }
+
+    private func write(until limit: Int) throws(LogError) {
+        guard var writer = writer.take() else { preconditionFailure("no store was begun") }
+        try onDisk(requireRoom)
+        let before = writer.size
+        defer { writtenBytes += Int(writer.size - before) }
+        while readBytes < limit {
+            guard let frame = try nextFrame() else {
+                let last = plan.inputs[run.upperBound - 1]
+                try onDisk { () throws(FileError) in try writer.finish(after: last) }
+                phase = .swapping(writer)
+                return
+            }
+            switch try verdict(on: frame) {
+            case .unchanged:
+                try unsafe source.withPayload(of: frame) { unsafe writer.copy(frame, $0) }
+            case .replaced(let batch): writer.replace(frame, by: batch)
+            case .removed: writer.addSkip(for: frame)
+            }
+        }
+        try onDisk { () throws(FileError) in try writer.flush() }
+        self.writer = writer
+    }
+
+    private func requireRoom() throws(FileError) {
+        let free = try plan.fileSystem.space(at: plan.directory).free
+        guard free < limits.freeMin + UInt64(limits.stepSize) else { return }
+        throw FileError(
+            .write, plan.directory + "/" + SegmentName.cleaning, code: 0, reason: .noSpace)
+    }
+
+    private func finish(at end: Offset) throws(FileError) {
+        var state = plan.state
+        if !plan.inputs.isEmpty {
+            (state.cleanOffset, state.firstTombstone) = (end, filter?.firstTombstone)
+        }
+        try state.write(in: plan.directory, group: plan.group, on: plan.fileSystem)
+        phase = .finished(state)
+    }
+}
+
+extension OffsetMap {
+    /// Notes the records of a batch within some offsets; returns the first one that does not fit.
+    fileprivate mutating func insert(
+        batch: UnsafeRawBufferPointer, within offsets: Range<Offset>
+    ) throws(BatchError) -> Offset? {
+        let header = unsafe BatchHeader(reading: batch)
+        return try unsafe BatchContent.withRecords(
+            RecordBatch.records(of: batch), of: header, sizeMax: RecordBatch.openedSizeMax
+        ) { records throws(BatchError) in
+            var cursor = unsafe RecordCursor(records)
+            while let record = try cursor.next() {
+                let offset = header.baseOffset.advanced(by: Int(record.offsetDelta))
+                guard offsets.contains(offset), let key = record.key else { continue }
+                guard unsafe insert(UnsafeRawBufferPointer(rebasing: records[key]), at: offset)
+                else { return offset }
+            }
+            return nil
+        }
+    }
+}
