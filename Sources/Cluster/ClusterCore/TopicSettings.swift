@@ -54,6 +54,23 @@ public struct TopicSettings: Sendable, Equatable {
         case uncompressed, gzip, snappy, lz4, zstd
     }
 
+    /// The ways in which records are removed; the raw values keep the order that a user gave.
+    public enum CleanupPolicy: String, Sendable, CaseIterable {
+        /// Retention deletes old records.
+        case delete
+        /// Compaction keeps the last record of each key.
+        case compact
+        case compactAndDelete = "compact,delete"
+        case deleteAndCompact = "delete,compact"
+        /// All records stay.
+        case neither = ""
+
+        /// Whether the topic is compacted.
+        public var compacts: Bool { self != .delete && self != .neither }
+        /// Whether retention applies.
+        public var deletes: Bool { self != .compact && self != .neither }
+    }
+
     /// `durability`.
     public var durability: Durability = .fsync
     /// `segment.bytes`.
@@ -71,6 +88,19 @@ public struct TopicSettings: Sendable, Equatable {
     public var timestampType: TimestampType = .createTime
     /// `compression.type`.
     public var compression: Compression = .producer
+
+    /// `cleanup.policy`.
+    public var cleanupPolicy: CleanupPolicy = .delete
+    /// `min.cleanable.dirty.ratio`.
+    public var dirtyRatioMin = 0.5
+    /// `min.compaction.lag.ms`.
+    public var compactionLagMin: Int64 = 0
+    /// `max.compaction.lag.ms`.
+    public var compactionLagMax = Int64.max
+    /// `delete.retention.ms`.
+    public var tombstoneRetention: Int64 = 86_400_000
+    /// Whether compaction waits for a release that supports all stored settings.
+    package internal(set) var suspendsCompaction = false
 
     /// `min.insync.replicas`.
     ///

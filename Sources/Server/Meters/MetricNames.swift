@@ -94,6 +94,20 @@ extension MetricDefinition {
         "Repairs from other replicas that began: of damaged records in place, or of a whole replica.",
         "kind")
 
+    // MARK: Compaction
+
+    public static let dirtyBytes = MetricDefinition(
+        "cordwood_compaction_dirty_bytes", .gauge,
+        "Bytes of closed segments that compaction has not reached.", "topic", "partition")
+    public static let horizonAge = MetricDefinition(
+        "cordwood_compaction_horizon_age_seconds", .gauge,
+        "How long tombstones have waited for other replicas to be compacted.", "topic", "partition")
+    public static let cleanedBytes = MetricDefinition(
+        "cordwood_compaction_bytes_total", .counter, "Bytes that compaction has read and written.",
+        "direction")
+    public static let failedPasses = MetricDefinition(
+        "cordwood_compaction_failures_total", .counter, "Passes of compaction that failed.")
+
     // MARK: Replication
 
     public static let leaderlessPartitions = MetricDefinition(
@@ -205,6 +219,7 @@ extension MetricDefinition {
             loginFailures, accessDenied, connections, eventLoopDelay, recordsAppended,
             bytesAppended, recordsRead, bytesRead, logStartOffset, highWatermark, partitionSize,
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
+            dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
             servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, diskFree, diskSize,
             diskState,

@@ -49,6 +49,7 @@ public final class ServerMeters: Sendable {
     private let changes: Counter
     private let denials: Counter
     private let repairs: (range: Counter, rebuild: Counter)
+    private let cleaning: (read: Counter, written: Counter, failures: Counter)
     private let errors = Mutex<[ErrorKey: Counter]>([:])
 
     private let start = Moment.now
@@ -72,6 +73,12 @@ public final class ServerMeters: Sendable {
         repairs = (
             Counter(label: name, dimensions: [("kind", "range")], factory: registry),
             Counter(label: name, dimensions: [("kind", "rebuild")], factory: registry)
+        )
+        let bytes = MetricDefinition.cleanedBytes.name
+        cleaning = (
+            Counter(label: bytes, dimensions: [("direction", "read")], factory: registry),
+            Counter(label: bytes, dimensions: [("direction", "written")], factory: registry),
+            Counter(label: MetricDefinition.failedPasses.name, factory: registry)
         )
     }
 
@@ -106,6 +113,15 @@ public final class ServerMeters: Sendable {
     package func countRepair(isRebuild: Bool) {
         (isRebuild ? repairs.rebuild : repairs.range).increment()
     }
+
+    /// Counts the bytes of a step of compaction.
+    package func countCleaning(read: Int, written: Int) {
+        cleaning.read.increment(by: read)
+        cleaning.written.increment(by: written)
+    }
+
+    /// Counts a pass of compaction that failed.
+    package func countFailedPass() { cleaning.failures.increment() }
 
     /// Counts a login with a wrong name or password.
     public func countLoginFailure(of service: String) {

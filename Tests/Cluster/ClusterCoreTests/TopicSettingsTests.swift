@@ -22,8 +22,8 @@ struct TopicSettingsTests {
     @Test(
         "refuse what is not true of any topic here, and say why",
         arguments: [
-            ("cleanup.policy", "compact", "compaction is not supported yet"),
-            ("cleanup.policy", "compact,delete", "compaction is not supported yet"),
+            ("cleanup.policy", "compact,shrink", "list of compact, delete"),
+            ("min.cleanable.dirty.ratio", "nan", "0 to 1"),
             ("compression.type", "brotli", "producer, uncompressed, gzip, snappy, lz4, zstd"),
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
             ("remote.storage.enable", "true", "own disk"),

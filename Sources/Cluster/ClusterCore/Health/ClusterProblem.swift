@@ -60,6 +60,10 @@ public struct ClusterProblem: Sendable, Equatable {
         case plaintext = "plaintext"
         /// A port accepts unauthenticated clients while another one requires authentication.
         case unauthenticatedPort = "unauthenticated-port"
+        /// Replicas on a server cannot be compacted.
+        case compactionFailed = "compaction-failed"
+        /// Tombstones stay, since replicas on other servers have not been compacted.
+        case purgeDelayed = "purge-delayed"
     }
 
     public var kind: Kind

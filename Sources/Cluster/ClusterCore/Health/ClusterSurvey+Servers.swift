@@ -162,6 +162,7 @@ extension ClusterSurvey {
             health.allowsRestart = false
             health.problems.append(RepairReview(of: self).problem(of: server, report.failures))
         }
+        health.problems += CompactionReview(of: self).problems(of: server, report)
         if !report.gossipTrouble.isEmpty {
             health.problems.append(
                 ClusterProblem(

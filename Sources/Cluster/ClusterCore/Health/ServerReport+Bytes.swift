@@ -24,6 +24,8 @@ internal import Bytes
 ///      …  settings: the topic defaults of its configuration
 ///      …  settings: those of its configuration that must agree across the cluster
 ///      …  list of refused copies of members: text name, text reason
+///      …  list of failures of compaction: topic id, u32 partition, text
+///      …  list of delayed purges: topic id, u32 partition, list of servers: u32
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -50,11 +52,7 @@ extension ServerReport {
                 bytes.appendBigEndian(follower.missingCount)
             }
         }
-        bytes.appendList(failures) { failure, bytes in
-            bytes.appendID(failure.topic)
-            bytes.appendBigEndian(failure.partition)
-            bytes.appendText(failure.reason.shortened)
-        }
+        bytes.appendFailures(failures)
         bytes.appendRefusals(refusals)
         bytes.appendList(oldCopies) { $1.appendBigEndian($0) }
         bytes.append(plaintext.rawValue)
@@ -68,6 +66,12 @@ extension ServerReport {
         bytes.appendSettings(
             sharedSettings.map { TopicOverride(name: $0.name, value: $0.value.shortened) })
         bytes.appendRefusals(copies)
+        bytes.appendFailures(cleaningFailures)
+        bytes.appendList(delayedPurges) { purge, bytes in
+            bytes.appendID(purge.topic)
+            bytes.appendBigEndian(purge.partition)
+            bytes.appendList(purge.servers) { $1.appendBigEndian($0) }
+        }
         return bytes
     }
 
@@ -96,11 +100,7 @@ extension ServerReport {
                             missingCount: min(1 << 48, try reader.integer()))
                     })
             }
-            failures = try reader.list { reader throws(ByteReader.Malformed) in
-                Failure(
-                    topic: try reader.topicID(), partition: try reader.integer(),
-                    reason: try reader.text())
-            }
+            failures = try reader.failures()
             refusals = try reader.refusals()
             oldCopies = reader.isAtEnd ? [] : try reader.servers()
             plaintext =
@@ -112,6 +112,8 @@ extension ServerReport {
             topicDefaults = defaults.isEmpty ? nil : defaults
             sharedSettings = reader.isAtEnd ? [] : try reader.settings()
             copies = reader.isAtEnd ? [] : try reader.refusals()
+            cleaningFailures = reader.isAtEnd ? [] : try reader.failures()
+            delayedPurges = reader.isAtEnd ? [] : try reader.delayedPurges()
         } catch {
             return nil
         }
@@ -119,6 +121,14 @@ extension ServerReport {
 }
 
 extension [UInt8] {
+    fileprivate mutating func appendFailures(_ failures: [ServerReport.Failure]) {
+        appendList(failures) { failure, bytes in
+            bytes.appendID(failure.topic)
+            bytes.appendBigEndian(failure.partition)
+            bytes.appendText(failure.reason.shortened)
+        }
+    }
+
     fileprivate mutating func appendRefusals(_ refusals: [ServerReport.Refusal]) {
         appendList(refusals) { refusal, bytes in
             bytes.appendText(refusal.name.shortened)
@@ -128,6 +138,22 @@ extension [UInt8] {
 }
 
 extension ByteReader {
+    fileprivate mutating func failures() throws(Malformed) -> [ServerReport.Failure] {
+        try list { reader throws(Malformed) in
+            ServerReport.Failure(
+                topic: try reader.topicID(), partition: try reader.integer(),
+                reason: try reader.text())
+        }
+    }
+
+    fileprivate mutating func delayedPurges() throws(Malformed) -> [ServerReport.DelayedPurge] {
+        try list { reader throws(Malformed) in
+            ServerReport.DelayedPurge(
+                topic: try reader.topicID(), partition: try reader.integer(),
+                servers: try reader.list { reader throws(Malformed) in try reader.integer() })
+        }
+    }
+
     fileprivate mutating func refusals() throws(Malformed) -> [ServerReport.Refusal] {
         try list { reader throws(Malformed) in
             ServerReport.Refusal(name: try reader.text(), reason: try reader.text())

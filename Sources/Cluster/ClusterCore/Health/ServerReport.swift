@@ -88,6 +88,21 @@ public struct ServerReport: Sendable, Equatable {
         }
     }
 
+    /// A compacted partition that the server leads, whose tombstones wait for other replicas to clean.
+    public struct DelayedPurge: Sendable, Equatable {
+        public var topic: TopicID
+        public var partition: UInt32
+        /// The servers of those replicas.
+        public var servers: [UInt32]
+
+        /// A delay with these values.
+        public init(topic: TopicID, partition: UInt32, servers: [UInt32]) {
+            self.topic = topic
+            self.partition = partition
+            self.servers = servers
+        }
+    }
+
     /// A new server whose admission was refused.
     public struct Refusal: Sendable, Equatable {
         public var name: String
@@ -133,6 +148,9 @@ public struct ServerReport: Sendable, Equatable {
     public var sharedSettings: [TopicOverride] = []
     /// The copies of members that the server has refused, named with their addresses.
     public var copies: [Refusal] = []
+    /// The replicas whose last pass of compaction has failed.
+    public var cleaningFailures: [Failure] = []
+    public var delayedPurges: [DelayedPurge] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

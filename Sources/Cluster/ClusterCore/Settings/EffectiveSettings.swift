@@ -5,7 +5,8 @@ internal import Faults
 /// The settings that act on a topic, as far as this release understands the stored ones.
 ///
 /// A newer release may have stored a name or a value that this one does not support. Such a setting
-/// may be what protects the records, so retention is suspended; all supported settings still apply.
+/// may be what protects the records, so retention and compaction are suspended; all supported settings
+/// still apply.
 public struct EffectiveSettings: Sendable, Equatable {
     public private(set) var values: TopicSettings
     /// The stored settings that this release does not support.
@@ -25,7 +26,9 @@ public struct EffectiveSettings: Sendable, Equatable {
             }
         }
         values.durability = values.flushingDurability
-        if !unsupported.isEmpty { suspendRetention() }
+        guard !unsupported.isEmpty else { return }
+        suspendRetention()
+        values.suspendsCompaction = true
     }
 
     mutating func suspendRetention() {

@@ -8,7 +8,9 @@
 enum TopicSettingTable {
     private typealias Row = TopicSettingDefinition
 
-    static var rows: [TopicSettingDefinition] { effective + guarantees + ignored + constants }
+    static var rows: [TopicSettingDefinition] {
+        effective + cleanup + guarantees + ignored + constants
+    }
 
     private static let effective: [Row] = [
         Row(
@@ -64,6 +66,33 @@ enum TopicSettingTable {
             brokerName: "log.roll.ms", featureLevel: ClusterState.settingsLevel,
             earlier: .duration(1000...Int64.max),
             "Age at which a new segment begins, however small the current one is."),
+    ]
+
+    /// These have no configurable defaults: all replicas must agree on them at any feature level.
+    private static let cleanup: [Row] = [
+        compaction(
+            "cleanup.policy", .list(["compact", "delete"]), .word(\.cleanupPolicy), .list,
+            "log.cleanup.policy",
+            """
+            How records are removed. delete: by retention.ms and retention.bytes. compact: once a \
+            later record has the same key, so every record needs one.
+            """),
+        compaction(
+            "delete.retention.ms", .duration(0...Int64.max), .number(\.tombstoneRetention), .long,
+            "log.cleaner.delete.retention.ms",
+            "How long a tombstone stays after all replicas have been compacted past it."),
+        compaction(
+            "max.compaction.lag.ms", .duration(1...Int64.max), .number(\.compactionLagMax), .long,
+            "log.cleaner.max.compaction.lag.ms",
+            "Age of a segment at which it is closed and compacted, whatever the dirty ratio."),
+        compaction(
+            "min.cleanable.dirty.ratio", .ratio,
+            .init(\.dirtyRatioMin, text: { "\($0)" }, value: { Double($0) }), .double,
+            "log.cleaner.min.cleanable.ratio",
+            "The share of a partition's closed segments that must be new before it is compacted."),
+        compaction(
+            "min.compaction.lag.ms", .duration(0...Int64.max), .number(\.compactionLagMin), .long,
+            "log.cleaner.min.compaction.lag.ms", "Age below which a record is not compacted."),
     ]
 
     private static let guarantees: [Row] = [
@@ -133,12 +162,6 @@ enum TopicSettingTable {
 
     /// Settings whose other values would promise something that the server does not do.
     private static let constants: [Row] = [
-        fixed("cleanup.policy", "delete", .list, "log.cleanup.policy", compaction),
-        fixed(
-            "delete.retention.ms", "86400000", .long, "log.cleaner.delete.retention.ms", compaction),
-        fixed(
-            "max.compaction.lag.ms", endless, .long, "log.cleaner.max.compaction.lag.ms", compaction
-        ),
         fixed(
             "message.timestamp.after.max.ms", endless, .long, "log.message.timestamp.after.max.ms",
             times, newerDefault: "3600000"),
@@ -148,10 +171,6 @@ enum TopicSettingTable {
         fixed(
             "message.timestamp.difference.max.ms", endless, .long,
             "log.message.timestamp.difference.max.ms", times, isInKafka: false),
-        fixed(
-            "min.cleanable.dirty.ratio", "0.5", .double, "log.cleaner.min.cleanable.ratio",
-            compaction),
-        fixed("min.compaction.lag.ms", "0", .long, "log.cleaner.min.compaction.lag.ms", compaction),
         fixed("remote.storage.enable", "false", .boolean, nil, tiers),
         fixed("unclean.leader.election.enable", "false", .boolean, nil, majority),
     ]
@@ -167,10 +186,20 @@ enum TopicSettingTable {
     private static let throttle =
         "A server's leader.replication.throttled.rate applies to the copies of all topics."
 
-    private static let compaction = "compaction is not supported yet"
     private static let majority = "a majority of the replicas has every acknowledged record"
     private static let tiers = "all records are on the server's own disk"
     private static let times = "records with any timestamp are accepted"
+
+    /// A setting of compaction, of which earlier releases accept only the default.
+    private static func compaction(
+        _ name: String, _ values: TopicSettingValues, _ field: Row.Field, _ type: Row.KafkaType,
+        _ brokerName: String, _ description: String
+    ) -> Row {
+        Row(
+            name, values, field, role: .compatibility, kafka: type, brokerName: brokerName,
+            featureLevel: ClusterState.settingsLevel,
+            earlier: .words([field.read(TopicSettings())]), description)
+    }
 
     /// A setting of Kafka's that is stored and reported, and has no effect.
     private static func stored(

@@ -13,7 +13,11 @@ enum TopicSettingValues: Sendable {
     case count(ClosedRange<Int64>, or: String? = nil)
     /// Any number in a range, which may be negative.
     case number(ClosedRange<Int64>)
+    /// A number from 0 to 1.
+    case ratio
     case words([String])
+    /// Any of some words, with commas between them.
+    case list([String])
     /// Any text without control characters.
     case text
     /// Pairs `partition:broker` with commas between them, or `*` for all.
@@ -35,6 +39,10 @@ enum TopicSettingValues: Sendable {
             return text.lowercased() == word ? word : Self.plain(Quantity.integer(text), in: range)
         case .number(let range):
             return Self.plain(Quantity.integer(text), in: range)
+        case .ratio:
+            return Double(text).flatMap { (0...1).contains($0) ? "\(abs($0))" : nil }
+        case .list(let words):
+            return Self.plain(list: text, of: words)
         case .text:
             return text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f } ? text : nil
         case .replicas:
@@ -48,9 +56,6 @@ enum TopicSettingValues: Sendable {
             let interval = String(text.dropFirst("interval(".count).dropLast())
             return Self.duration(range).plain(interval).map { "interval(\($0))" }
         case .fixed(let values, _):
-            if let ratio = values.first(where: { $0.contains(".") }), let number = Double(ratio) {
-                return Double(text) == number ? ratio : nil
-            }
             return Self.words(values).plain(Quantity.integer(text).map { "\($0)" } ?? text)
         }
     }
@@ -61,7 +66,7 @@ enum TopicSettingValues: Sendable {
         return switch self {
         case .size: Quantity.text(bytes: number)
         case .duration: Quantity.text(milliseconds: number)
-        case .count, .number, .words, .text, .replicas, .durability, .fixed: plain
+        case .count, .number, .ratio, .words, .list, .text, .replicas, .durability, .fixed: plain
         }
     }
 
@@ -75,6 +80,8 @@ enum TopicSettingValues: Sendable {
         case .number(let range):
             "number, \(range.lowerBound)"
                 + (range.upperBound == .max ? " or more" : " to \(range.upperBound)")
+        case .ratio: "number, 0 to 1"
+        case .list(let words): "list of \(words.joined(separator: ", "))"
         case .text: "text"
         case .replicas: "list of PARTITION:BROKER, or *"
         case .words(let words): "one of \(words.joined(separator: ", "))"
@@ -98,6 +105,16 @@ enum TopicSettingValues: Sendable {
         readable("\(max(0, range.lowerBound))")
             + (range.upperBound == .max ? " or more" : " to \(readable("\(range.upperBound)"))")
             + (range.lowerBound < 0 ? ", or -1" : "")
+    }
+
+    private static func plain(list text: String, of words: [String]) -> String? {
+        var found: [String] = []
+        // Kafka's tools put brackets around a value with commas.
+        for item in text.filter({ !$0.isWhitespace && !"[]".contains($0) }).split(separator: ",") {
+            guard let word = Self.words(words).plain(String(item)) else { return nil }
+            if !found.contains(word) { found.append(word) }
+        }
+        return found.joined(separator: ",")
     }
 
     private static func plain(replicas text: String) -> String? {

@@ -45,6 +45,7 @@ package final class TopicChanges {
         try ClusterState.Topic.check(partitionCount: count)
         let overrides = try [TopicOverride]().changed(set: settings, reset: [])
         try checks.checkLimits(of: overrides)
+        try TopicChecks.checkLags(in: overrides)
         try gate.check(overrides)
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
             try state.checkIsNew(name)
@@ -168,6 +169,9 @@ package final class TopicChanges {
             let reset = Set(reset + others).sorted()
             topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
             try checks.checkReplicas(of: topic, changes)
+            if changes.contains(where: { $0.name.hasSuffix(".compaction.lag.ms") }) {
+                try TopicChecks.checkLags(in: topic.overrides)
+            }
             // Only the difference, and even if it looks void here: this server may not have applied a
             // change that another one has acknowledged.
             let isVoid = changes.isEmpty && reset.isEmpty

@@ -99,6 +99,19 @@ struct TopicChecks {
         try Self.check(topic.overrides, voterCount: count)
     }
 
+    /// Throws if a topic would have to be compacted before it may be.
+    static func checkLags(in overrides: [TopicOverride]) throws(Fault) {
+        func value(of name: String) -> Int64? {
+            overrides.first { $0.name == name }.flatMap { Int64($0.value) }
+        }
+        guard let least = value(of: "min.compaction.lag.ms"),
+            let most = value(of: "max.compaction.lag.ms"), most < least
+        else { return }
+        throw Fault(
+            .invalidSetting,
+            "max.compaction.lag.ms cannot be \(most): min.compaction.lag.ms is \(least)")
+    }
+
     /// Throws if `min.insync.replicas` exceeds the replicas that an acknowledged record is on.
     static func check(_ overrides: [TopicOverride], voterCount: Int) throws(Fault) {
         let majority = voterCount / 2 + 1

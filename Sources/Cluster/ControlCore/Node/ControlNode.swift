@@ -157,6 +157,7 @@ package final class ControlNode {
         case .settled(let groups): controller.settle(groups)
         case .unconfirmed(let goals): controller.confirm(goals)
         case .expired(let records): retention.submit(records)
+        case .planned(let pass): retention.submit(pass)
         case .unsound(let replicas): rebuilds.submit(replicas)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault

@@ -4,7 +4,8 @@ internal import Faults
 internal import HostCore
 internal import Replication
 
-/// Lets a cluster member delete expired records only after it has caught up with the controller.
+/// Lets a cluster member delete expired or superseded records only after it has caught up with the
+/// controller.
 ///
 /// A server that was down or cut off can lead a partition before it learns that retention was raised.
 final class RetentionGate {
@@ -16,6 +17,7 @@ final class RetentionGate {
     private var isWaiting = false
     /// The records for the next confirmation: a running one began too early for them.
     private var submitted: [GroupID: ExpiredRecords] = [:]
+    private var passes: [GroupID: PlannedPass] = [:]
     private var failureCount = 0
 
     init(_ context: ControlContext, _ proposals: Proposals) {
@@ -31,17 +33,25 @@ final class RetentionGate {
         confirm()
     }
 
+    /// Has a pass of compaction run once the settings are confirmed; one that is not is planned again.
+    func submit(_ pass: PlannedPass) {
+        passes[pass.group] = pass
+        confirm()
+    }
+
     private func confirm() {
-        guard !isWaiting, !submitted.isEmpty else { return }
+        guard !isWaiting, !submitted.isEmpty || !passes.isEmpty else { return }
         let expired = submitted.values.sorted { $0.group < $1.group }
-        (isWaiting, submitted) = (true, [:])
+        let planned = passes.values.sorted { $0.group < $1.group }
+        (isWaiting, submitted, passes) = (true, [:], [:])
         proposals.catchUp { [self] result in
             isWaiting = false
             defer { confirm() }
             switch result {
             case .success:
                 guard context.view.knownClocks(at: context.now.milliseconds) != nil else { return }
-                context.command(.applyRetention(expired))
+                if !expired.isEmpty { context.command(.applyRetention(expired)) }
+                for pass in planned { context.command(.clean(pass)) }
                 if failureCount >= Self.patience { context.log(.notice, "retention has resumed") }
                 failureCount = 0
             case .failure(let fault):

@@ -152,7 +152,8 @@ package struct ClusterView: Sendable {
         case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
-        case .elected, .controlling, .settled, .unconfirmed, .expired, .transferEnded, .unsound,
+        case .elected, .controlling, .settled, .unconfirmed, .expired, .planned, .transferEnded,
+            .unsound,
             .failed:
             break
         }

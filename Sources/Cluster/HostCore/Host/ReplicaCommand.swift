@@ -39,6 +39,8 @@ package enum HostCommand: Sendable {
     case peerClock(Timestamp, of: UInt32)
     /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
     case applyRetention([ExpiredRecords])
+    /// Run the pass of a ``ReplicaReport/planned(_:)``, for the same reason.
+    case clean(PlannedPass)
     case setCopyRate(bytesPerSecond: Int)
     /// Take replicas of a ``ReplicaReport/unsound(_:)`` out of their groups, which can do without them.
     case stop([GroupID])
@@ -51,7 +53,8 @@ package enum HostCommand: Sendable {
     package var isUrgent: Bool {
         switch self {
         case .peerFound, .peerLost, .peerClock, .stop, .rebuild, .check: true
-        case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .setCopyRate:
+        case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,
+            .setCopyRate:
             false
         }
     }
@@ -79,6 +82,8 @@ package struct HostResponse: Sendable {
     package var leaderships: [ServerReport.Leadership] = []
     /// The replicas that are being repaired, or wait for that; with the leaderships.
     package var failures: [ServerReport.Failure] = []
+    /// The state of each compacted replica; with the leaderships.
+    package var cleanings: [CleaningFacts] = []
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
     /// An offset of the metadata log up to which a start after a crash applies all events.
@@ -90,6 +95,7 @@ package struct HostResponse: Sendable {
         replicas += other.replicas
         leaderships += other.leaderships
         failures += other.failures
+        cleanings += other.cleanings
         transfers += other.transfers
         durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)
     }

@@ -16,6 +16,8 @@ package final class ReplicaHost {
     package let node: ReplicaNode
     /// The repairs of the replicas; the owner takes their work after each turn.
     package let repairs: ReplicaRepairs
+    /// The compaction of the replicas' logs; the owner runs its steps.
+    package let cleaner: ReplicaCleaner
     private let steward: GroupSteward
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
@@ -39,6 +41,7 @@ package final class ReplicaHost {
     package init(_ node: ReplicaNode, leaderPause: Int64) {
         self.node = node
         repairs = ReplicaRepairs(node)
+        cleaner = ReplicaCleaner(node, repairs: repairs)
         steward = GroupSteward(node, leaderPause: leaderPause)
     }
 
@@ -93,6 +96,7 @@ package final class ReplicaHost {
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
         steward.remove(group)
+        cleaner.remove(group)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
     }
@@ -118,6 +122,7 @@ package final class ReplicaHost {
             node.clocks.note(wall, of: UInt64(server), at: node.now)
             reports.append(.clocks(node.clocks))
         case .applyRetention(let expired): node.applyRetention(to: expired)
+        case .clean(let pass): cleaner.confirm(pass)
         case .setCopyRate(let rate): node.setCopyRate(rate)
         case .stop(let groups): repairs.stop(groups)
         case .rebuild(let groups): repairs.rebuild(groups)
@@ -134,6 +139,7 @@ package final class ReplicaHost {
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map(ServerReport.Leadership.init)
             response.failures = repairs.failures
+            response.cleanings = cleaner.facts
         case .findDurableEvents:
             response.durableEventsEnd =
                 node.commons.journal.with { journal in
@@ -204,6 +210,7 @@ package final class ReplicaHost {
     package func takeReports() -> [ReplicaReport] {
         let unsound = repairs.takeUnsound()
         if !unsound.isEmpty { reports.append(.unsound(unsound)) }
+        if let pass = cleaner.takePlanned() { reports.append(.planned(pass)) }
         guard !reports.isEmpty else { return [] }
         defer { reports = [] }
         return reports

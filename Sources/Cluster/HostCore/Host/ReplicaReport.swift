@@ -25,6 +25,8 @@ package enum ReplicaReport: Sendable {
     case unconfirmed([UnconfirmedGoal])
     /// Records exceed their retention, if the settings are current.
     case expired([ExpiredRecords])
+    /// A pass of compaction may run, if the settings are current.
+    case planned(PlannedPass)
     /// A group of a ``HostRequest/handOver`` has another leader, or keeps this one.
     case transferEnded(GroupID)
     /// The clocks of the other servers, after one has told its time.

@@ -17,6 +17,9 @@ extension Fault {
             self.init(.unsupportedCompression, error.description)
         case .decompression(.overLimit):
             self.init(.batchTooLarge, error.description)
+        case .missingKey(let index):
+            self.init(.invalidBatch, error.description, hint: "Give each record a key.")
+            recordIndex = index
         case .outOfMemory:
             self.init(.overloaded, error.description)
         default:

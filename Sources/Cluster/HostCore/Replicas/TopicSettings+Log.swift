@@ -22,9 +22,19 @@ extension TopicSettings {
         settings.commitRule = .byCaller
         settings.segmentSizeMax = segmentBytes
         settings.segmentAgeMax = segmentMilliseconds
-        settings.retentionAge = retentionMilliseconds < 0 ? nil : retentionMilliseconds
-        settings.retentionSize = retentionBytes < 0 ? nil : UInt64(retentionBytes)
         settings.stampsAppendTime = timestampType == .logAppendTime
+        if cleanupPolicy.deletes {
+            settings.retentionAge = retentionMilliseconds < 0 ? nil : retentionMilliseconds
+            settings.retentionSize = retentionBytes < 0 ? nil : UInt64(retentionBytes)
+        }
+        if cleanupPolicy.compacts, !suspendsCompaction {
+            var compaction = CompactionSettings()
+            compaction.dirtyRatioMin = dirtyRatioMin
+            (compaction.lagMin, compaction.lagMax) = (compactionLagMin, compactionLagMax)
+            compaction.tombstoneRetention = tombstoneRetention
+            settings.compaction = compaction
+            settings.segmentAgeMax = min(segmentMilliseconds, compactionLagMax)
+        }
         return settings
     }
 }

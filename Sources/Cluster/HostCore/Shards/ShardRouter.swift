@@ -37,6 +37,7 @@ package struct ShardRouter: Sendable {
     package func split(_ command: HostCommand) -> [(shard: Int, command: HostCommand)] {
         switch command {
         case .setGoal(_, let group), .check(let group): [(shard(of: group), command)]
+        case .clean(let pass): [(shard(of: pass.group), command)]
         case .confirmGoals(let goals): split(goals, by: \.group).map { ($0, .confirmGoals($1)) }
         case .applyRetention(let expired):
             split(expired, by: \.group).map { ($0, .applyRetention($1)) }

@@ -46,9 +46,11 @@ extension RequestHandlers {
         }
         let change = AuditChange.deleteRecords(
             partition: asked.partitionIndex, before: asked.offset)
+        let partition = try await Refusal.of { () throws(Fault) in
+            try ledPartition(topic, asked.partitionIndex, in: scope.recording(change), for: .delete)
+        }
+        if let fault = partition.deletionRefusal { throw Refusal(.policyViolation, fault.message) }
         return try await Refusal.of { () throws(Fault) in
-            let partition = try ledPartition(
-                topic, asked.partitionIndex, in: scope.recording(change), for: .delete)
             // -1 means the high watermark.
             let start = try await partition.deleteRecords(
                 before: asked.offset < 0 ? nil : Offset(asked.offset))

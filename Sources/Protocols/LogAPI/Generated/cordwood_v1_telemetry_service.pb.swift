@@ -312,6 +312,9 @@ public nonisolated struct Cordwood_V1_SegmentDescription: Sendable {
   /// Clears the value of `bytesUntilRemoval`. Subsequent reads from it will return its default value.
   public mutating func clearBytesUntilRemoval() {self._bytesUntilRemoval = nil}
 
+  /// Whether compaction has rewritten the segment.
+  public var cleaned: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -934,7 +937,7 @@ nonisolated extension Cordwood_V1_PartitionStorage: SwiftProtobuf.Message, Swift
 
 nonisolated extension Cordwood_V1_SegmentDescription: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".SegmentDescription"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}base_offset\0\u{3}end_offset\0\u{3}size_bytes\0\u{3}last_time_ms\0\u{3}removal_time_ms\0\u{3}bytes_until_removal\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}base_offset\0\u{3}end_offset\0\u{3}size_bytes\0\u{3}last_time_ms\0\u{3}removal_time_ms\0\u{3}bytes_until_removal\0\u{1}cleaned\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -948,6 +951,7 @@ nonisolated extension Cordwood_V1_SegmentDescription: SwiftProtobuf.Message, Swi
       case 4: try { try decoder.decodeSingularInt64Field(value: &self._lastTimeMs) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self._removalTimeMs) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self._bytesUntilRemoval) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.cleaned) }()
       default: break
       }
     }
@@ -976,6 +980,9 @@ nonisolated extension Cordwood_V1_SegmentDescription: SwiftProtobuf.Message, Swi
     try { if let v = self._bytesUntilRemoval {
       try visitor.visitSingularUInt64Field(value: v, fieldNumber: 6)
     } }()
+    if self.cleaned != false {
+      try visitor.visitSingularBoolField(value: self.cleaned, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -986,6 +993,7 @@ nonisolated extension Cordwood_V1_SegmentDescription: SwiftProtobuf.Message, Swi
     if lhs._lastTimeMs != rhs._lastTimeMs {return false}
     if lhs._removalTimeMs != rhs._removalTimeMs {return false}
     if lhs._bytesUntilRemoval != rhs._bytesUntilRemoval {return false}
+    if lhs.cleaned != rhs.cleaned {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

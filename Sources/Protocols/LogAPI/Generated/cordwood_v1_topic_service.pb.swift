@@ -100,6 +100,9 @@ public nonisolated struct Cordwood_V1_Partition: Sendable {
   /// The names of the servers with a replica. Empty if the cluster has only one server.
   public var replicas: [String] = []
 
+  /// The offset below which compaction has left one record for each key. 0 if it has not run.
+  public var cleanOffset: Int64 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -519,7 +522,7 @@ nonisolated extension Cordwood_V1_Setting: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Partition"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0\u{3}clean_offset\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -536,6 +539,7 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
       case 7: try { try decoder.decodeRepeatedMessageField(value: &self.damaged) }()
       case 8: try { try decoder.decodeSingularStringField(value: &self.leaderAddress) }()
       case 9: try { try decoder.decodeRepeatedStringField(value: &self.replicas) }()
+      case 10: try { try decoder.decodeSingularInt64Field(value: &self.cleanOffset) }()
       default: break
       }
     }
@@ -569,6 +573,9 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if !self.replicas.isEmpty {
       try visitor.visitRepeatedStringField(value: self.replicas, fieldNumber: 9)
     }
+    if self.cleanOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.cleanOffset, fieldNumber: 10)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -582,6 +589,7 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if lhs.damaged != rhs.damaged {return false}
     if lhs.leaderAddress != rhs.leaderAddress {return false}
     if lhs.replicas != rhs.replicas {return false}
+    if lhs.cleanOffset != rhs.cleanOffset {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -122,7 +122,7 @@ struct Consumption: Sendable {
         response.partition = cursor.message
         response.highWatermark = fetched.highWatermark.rawValue
         guard !fetched.isEmpty else {
-            if cursor.end != nil, cursor.next < end {
+            if cursor.next < end {
                 // The last records are lost. The client would ask for them again and again.
                 response.nextOffset = end.rawValue
                 try await writer.write(response)

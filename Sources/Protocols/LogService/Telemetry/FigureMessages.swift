@@ -129,6 +129,7 @@ extension Cordwood_V1_SegmentDescription {
         baseOffset = segment.baseOffset.rawValue
         endOffset = segment.endOffset.rawValue
         sizeBytes = segment.size
+        cleaned = segment.isCleaned
         if segment.maxTimestamp > .none { lastTimeMs = segment.maxTimestamp.rawValue }
         if let time = segment.removalTime { removalTimeMs = time.rawValue }
         if let bytes = segment.bytesUntilRemoval { bytesUntilRemoval = bytes }

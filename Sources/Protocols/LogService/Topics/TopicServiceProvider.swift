@@ -209,6 +209,7 @@ extension Cordwood_V1_Partition {
         highWatermark = partition.isKnown ? partition.highWatermark.rawValue : -1
         sizeBytes = Int64(clamping: partition.sizeBytes)
         segmentCount = Int32(clamping: partition.segmentCount)
+        cleanOffset = partition.cleanOffset.rawValue
         state = partition.state
         damaged = partition.damaged.map { range in
             .with {

@@ -50,6 +50,7 @@ function pieces(segments) {
       end_offset: run.at(-1).end_offset,
       last_time_ms: run.at(-1).last_time_ms,
       joined: run.length,
+      cleaned: run.every((segment) => segment.cleaned),
       size_bytes: run.reduce((sum, segment) => sum + segment.size_bytes, 0),
     });
   }
@@ -63,6 +64,7 @@ function describe(segment, isLast) {
   return [
     segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "being written" : "",
     held,
+    segment.cleaned && "compacted",
     bytes(segment.size_bytes),
     segment.last_time_ms !== undefined && `last record ${ago(segment.last_time_ms)}`,
     removal(segment),
@@ -105,7 +107,8 @@ class Segments {
       const soon =
         segment.removal_time_ms !== undefined && segment.removal_time_ms - Date.now() < 86_400_000 ||
         segment.bytes_until_removal === 0;
-      mark(button, "class", isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept");
+      const tone = isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept";
+      mark(button, "class", segment.cleaned ? `${tone} cleaned` : tone);
       say(
         button.firstChild,
         segment.removal_time_ms === undefined ? "" : rough(Math.max(0, segment.removal_time_ms - Date.now())),
@@ -181,8 +184,13 @@ function partitions(view, name, signal) {
   });
   const legend = h(
     "p.legend",
-    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"]]
-      .map(([tone, words]) => h("span", { class: tone }, words)),
+    [
+      ["open", "being written"],
+      ["kept", "stays"],
+      ["later", "goes later"],
+      ["soon", "goes within a day"],
+      ["kept cleaned", "compacted"],
+    ].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
 

@@ -659,7 +659,7 @@ export class Division {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""2fc82cf46c02deb5""#,
+            etag: #""47d0c1ea25e149cf""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -885,6 +885,7 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 .legend .open::before { background: var(--in); }
 .legend .soon::before { background: var(--most-pale); }
 .legend .kept::before { background: var(--out-pale); }
+.segments .cleaned, .legend .cleaned::before { background-image: repeating-linear-gradient(120deg, transparent 0 4px, var(--ground) 4px 5px); }
 
 /* Records */
 
@@ -3357,7 +3358,7 @@ export function servers(view, { signal, query }) {
 """#),
         ConsoleFile(
             path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""e8fa81169116d57c""#,
+            etag: #""0a333bc39faf1ef7""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // One topic: what its partitions hold and when that goes, its records, its settings.
@@ -3411,6 +3412,7 @@ function pieces(segments) {
       end_offset: run.at(-1).end_offset,
       last_time_ms: run.at(-1).last_time_ms,
       joined: run.length,
+      cleaned: run.every((segment) => segment.cleaned),
       size_bytes: run.reduce((sum, segment) => sum + segment.size_bytes, 0),
     });
   }
@@ -3424,6 +3426,7 @@ function describe(segment, isLast) {
   return [
     segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "being written" : "",
     held,
+    segment.cleaned && "compacted",
     bytes(segment.size_bytes),
     segment.last_time_ms !== undefined && `last record ${ago(segment.last_time_ms)}`,
     removal(segment),
@@ -3466,7 +3469,8 @@ class Segments {
       const soon =
         segment.removal_time_ms !== undefined && segment.removal_time_ms - Date.now() < 86_400_000 ||
         segment.bytes_until_removal === 0;
-      mark(button, "class", isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept");
+      const tone = isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept";
+      mark(button, "class", segment.cleaned ? `${tone} cleaned` : tone);
       say(
         button.firstChild,
         segment.removal_time_ms === undefined ? "" : rough(Math.max(0, segment.removal_time_ms - Date.now())),
@@ -3542,8 +3546,13 @@ function partitions(view, name, signal) {
   });
   const legend = h(
     "p.legend",
-    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"]]
-      .map(([tone, words]) => h("span", { class: tone }, words)),
+    [
+      ["open", "being written"],
+      ["kept", "stays"],
+      ["later", "goes later"],
+      ["soon", "goes within a day"],
+      ["kept cleaned", "compacted"],
+    ].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
 

@@ -55,6 +55,8 @@ public struct Settings: Sendable, Equatable {
     public var kafka = KafkaServiceSettings()
     /// Thresholds of free disk space, and checks of stored data.
     public var disk = DiskSettings()
+    /// The resources of log compaction.
+    public var compaction = CompactionResources()
     /// Limits for clients.
     public var limits = LimitSettings()
     /// The level and format of the log.
@@ -195,6 +197,19 @@ public struct DiskSettings: Sendable, Equatable {
     public init() {}
 }
 
+/// The resources of log compaction.
+public struct CompactionResources: Sendable, Equatable {
+    /// The most bytes of the table of keys.
+    public var memoryBytes = 128 << 20
+    /// Bytes that are read and written per second; 0 for no limit.
+    public var bytesPerSecond = 64 << 20
+    /// The time between two searches for partitions to compact.
+    public var interval = Duration.seconds(15)
+
+    /// The defaults.
+    public init() {}
+}
+
 /// Limits for clients.
 public struct LimitSettings: Sendable, Equatable {
     /// The largest record or batch that a request may carry, in bytes.
@@ -261,6 +276,9 @@ extension Settings {
         broker.walBytes = disk.walBytes
         broker.shardCount = ThreadCounts(self).shards
         broker.scrubBytesPerSecond = UInt64(disk.scrubBytes)
+        broker.compactionBytes = compaction.memoryBytes
+        broker.compactionBytesPerSecond = compaction.bytesPerSecond
+        broker.compactionMilliseconds = compaction.interval.milliseconds
         broker.groups.sessionTimeoutMin = kafka.groupSessionMin
         broker.groups.sessionTimeoutMax = kafka.groupSessionMax
         broker.groups.initialRebalanceDelay = kafka.groupJoinDelay

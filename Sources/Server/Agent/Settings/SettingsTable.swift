@@ -23,6 +23,7 @@ enum SettingsTable {
         Section(title: "Kafka clients", definitions: kafka),
         Section(title: "Topics", definitions: topics),
         Section(title: "Disk", definitions: disk),
+        Section(title: "Compaction", definitions: compaction),
         Section(title: "Limits", definitions: limits),
         Section(title: "Logs", definitions: logs),
         Section(title: "Metrics", definitions: metrics),
@@ -195,6 +196,21 @@ enum SettingsTable {
                 """,
             render: SettingText.text(bytes:),
             parse: { SettingText.bytes($0).flatMap { BrokerSettings.isWALSize($0) ? $0 : nil } }),
+    ]
+
+    private static let compaction: [SettingDefinition] = [
+        .size(
+            "compaction.memory", \.compaction.memoryBytes, in: (64 << 10)...(64 << 30),
+            about: """
+                The largest table of keys, which exists only during a pass and takes 23 bytes a key. \
+                More new keys than fit take several passes.
+                """),
+        .size(
+            "compaction.rate", \.compaction.bytesPerSecond, in: 0...(1 << 40),
+            about: "How much compaction reads and writes each second; 0 for no limit."),
+        .duration(
+            "compaction.interval", \.compaction.interval, in: .milliseconds(100)...(.seconds(3600)),
+            about: "How often the server looks for partitions to compact."),
     ]
 
     private static let logs: [SettingDefinition] = [

@@ -123,6 +123,7 @@ final class ServerReporter: Sendable {
             clientPorts: clientPorts.withLock { $0 })
         report.topicDefaults = settings.configuredDefaults.entries
         report.sharedSettings = settings.sharedSettings.values
+        report.add(replicas.cleanings)
         report.copies = queries.peers.link.refusedCopies
         return report
     }

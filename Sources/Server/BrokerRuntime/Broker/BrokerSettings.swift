@@ -37,6 +37,12 @@ public struct BrokerSettings: Sendable, Equatable {
     public var verifyReads: Bool = true
     /// Bytes a second that the scrubber reads of closed segments; 0 turns it off.
     public var scrubBytesPerSecond: UInt64 = 4 << 20
+    /// The most bytes of compaction's table of keys.
+    public var compactionBytes: Int = 128 << 20
+    /// Bytes a second that compaction reads and writes; 0 for no limit.
+    public var compactionBytesPerSecond: Int = 64 << 20
+    /// Milliseconds between two searches for partitions to compact.
+    public var compactionMilliseconds: Int64 = 15_000
     /// Milliseconds between checks of retention and segment age.
     public var housekeepingMilliseconds: Int64 = 5000
     /// Milliseconds after which the replicas of a silent server are replaced.
@@ -98,6 +104,10 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.queueBytesMax = queueBytesMax
         settings.verifyReads = verifyReads
         settings.scrubBytesPerSecond = scrubBytesPerSecond
+        settings.cleaner.limits.memory = compactionBytes
+        settings.cleaner.bytesPerSecond =
+            compactionBytesPerSecond > 0 ? compactionBytesPerSecond : nil
+        settings.cleaner.interval = max(1, compactionMilliseconds)
         settings.housekeepingMilliseconds = housekeepingMilliseconds
         settings.copyBytesPerSecond = copyBytesPerSecond
         settings.leaderPauseMilliseconds = leaderPauseMilliseconds

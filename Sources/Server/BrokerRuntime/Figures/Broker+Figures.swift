@@ -41,6 +41,8 @@ public struct SegmentStorage: Sendable, Equatable {
     /// The bytes that can be appended before the retention size deletes the segment; `nil` if it does
     /// not.
     public var bytesUntilRemoval: UInt64?
+    /// Whether compaction has rewritten the segment.
+    public var isCleaned = false
 }
 
 extension Broker {
@@ -85,7 +87,7 @@ extension PartitionQueries {
         for (number, facts) in segments.enumerated().reversed() {
             var segment = SegmentStorage(
                 baseOffset: facts.baseOffset, endOffset: facts.endOffset, size: facts.size,
-                maxTimestamp: facts.maxTimestamp)
+                maxTimestamp: facts.maxTimestamp, isCleaned: facts.isCleaned)
             if let age = settings.retentionAge, facts.maxTimestamp > .none {
                 segment.removalTime = facts.maxTimestamp.advanced(by: age)
             }

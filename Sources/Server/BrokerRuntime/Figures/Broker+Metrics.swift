@@ -3,6 +3,7 @@
 internal import ClusterCore
 internal import CommitLog
 internal import Faults
+internal import HostCore
 public import Meters
 internal import Records
 internal import Replication
@@ -70,15 +71,21 @@ extension Broker {
         page.add(.servers, Double(max(0, servers.count - connected)), ["down"])
         let clockError = view.read { $0.clocks }.error(at: replicas.disk.clock.time) ?? 0
         page.add(.clockError, Double(clockError) / 1000)
-        let leaderships: [ServerReport.Leadership]
+        let response: HostResponse
         do throws(Fault) {
-            leaderships = try await replicas.request(.listLeaderships).leaderships
+            response = try await replicas.request(.listLeaderships)
         } catch {
             // The server is stopping.
             return
         }
+        for facts in response.cleanings {
+            guard let topic = catalog[facts.group.topic]?.topic else { continue }
+            let labels = [topic.name, "\(facts.group.partition)"]
+            page.add(.dirtyBytes, Double(facts.dirtySize), labels)
+            page.add(.horizonAge, Double(facts.horizonWait) / 1000, labels)
+        }
         var lacking = 0
-        for leadership in leaderships {
+        for leadership in response.leaderships {
             guard let entry = catalog[leadership.topic],
                 entry.topic.placements.indices.contains(Int(leadership.partition))
             else { continue }

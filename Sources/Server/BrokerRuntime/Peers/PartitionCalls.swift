@@ -14,6 +14,8 @@ internal import Replication
 struct DescribeCall: PeerCall {
     /// For each partition 0 if it has no replica there, or 1 and: number, log start offset, high
     /// watermark, size, segments, state, the number of damaged ranges, and their bounds.
+    ///
+    /// With 2 in place of the 1 a clean offset follows; a partition has one only once all servers know that.
     struct Response: PeerPayload, Equatable {
         var partitions: [PartitionDescription?]
     }
@@ -37,7 +39,8 @@ extension DescribeCall {
 extension DescribeCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         partitions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            guard try reader.integer(Int64.self) == 1 else { return nil }
+            let form = try reader.integer(Int64.self)
+            guard form == 1 || form == 2 else { return nil }
             let (number, start, end) = (try reader.size(), try Offset(&reader), try Offset(&reader))
             let (size, segments, state) = (try reader.size(), try reader.size(), try reader.size())
             let damaged = try reader.list(Int64.self) { reader throws(ByteReader.Malformed) in
@@ -49,13 +52,14 @@ extension DescribeCall.Response {
                 number: Int(number), logStartOffset: start, highWatermark: end, sizeBytes: size,
                 segmentCount: Int(segments),
                 state: try required(state < states.count ? states[Int(state)].rawValue : nil),
-                damaged: damaged)
+                damaged: damaged, cleanOffset: form == 2 ? try Offset(&reader) : .zero)
         }
     }
 
     func append(to bytes: inout [UInt8]) {
         for partition in partitions {
-            bytes.append(fields: [partition == nil ? 0 : 1])
+            let isCleaned = partition?.cleanOffset ?? .zero > .zero
+            bytes.append(fields: [partition == nil ? 0 : isCleaned ? 2 : 1])
             guard let partition else { continue }
             let state = PartitionState.allCases.firstIndex { $0.rawValue == partition.state } ?? 0
             bytes.append(fields: [
@@ -64,6 +68,7 @@ extension DescribeCall.Response {
                 Int64(partition.segmentCount), Int64(state), Int64(partition.damaged.count),
             ])
             bytes.append(fields: partition.damaged.flatMap { [$0.lowerBound, $0.upperBound] })
+            if isCleaned { bytes.append(fields: [partition.cleanOffset.rawValue]) }
         }
     }
 }

@@ -22,12 +22,12 @@ extension StorageEvent {
         case .repair(_, .keepsFailing): .critical
         case .repair, .walReplayed: .notice
         case .walFailed, .walNotRemoved: .warning
-        case .replica, .arrivalsNotRead, .arrivalsNotSaved: .debug
+        case .replica, .arrivalsNotRead, .arrivalsNotSaved, .compacted: .debug
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
         case .diskNotMeasured, .diskLow, .reserveNotHeld, .reserveNotReleased, .strayFile,
             .checkpointLost, .datedInFuture, .clockIsWrong, .housekeepingFailed,
-            .segmentsNotRemoved, .folderNotRemoved, .indexNotRebuilt:
+            .segmentsNotRemoved, .folderNotRemoved, .indexNotRebuilt, .compactionFailed:
             .warning
         case .diskFull, .closingFailed, .resourcesLacking, .lastAppendFailed, .scrubFailed: .error
         case .directoryLost, .journalDamaged, .journalFailed, .damaged, .openingFailed,
@@ -78,6 +78,8 @@ extension StorageEvent {
             "the clock is over a minute from those of the other servers: no records are removed by age"
         case .housekeepingFailed: "housekeeping failed"
         case .segmentsNotRemoved: "cannot remove old segments; the next start tries again"
+        case .compacted: "compacted a partition"
+        case .compactionFailed: "cannot compact a partition; trying again later"
         case .indexRebuilt: "rebuilt an index"
         case .indexNotRebuilt: "cannot rebuild an index"
         case .scrubFoundDamage: "the scrubber found damaged records"
@@ -141,6 +143,7 @@ extension StorageEvent {
             ["partition": "\(partition.name)", "error": "\(error)"]
         case .closingFailed(let partition, let error), .lastAppendFailed(let partition, let error),
             .housekeepingFailed(let partition, let error),
+            .compactionFailed(let partition, let error),
             .indexNotRebuilt(let partition, let error), .scrubFailed(let partition, let error):
             ["partition": "\(partition.name)", "error": "\(error)"]
         case .clockIsWrong(let milliseconds):
@@ -150,6 +153,8 @@ extension StorageEvent {
                 "topic": "\(partition.topic)", "partition": "\(partition.name)",
                 "timestamp_ms": "\(latest.rawValue)",
             ]
+        case .compacted(let partition, let offset):
+            ["partition": "\(partition.name)", "clean_offset": "\(offset)"]
         case .indexRebuilt(let partition, let segment):
             ["partition": "\(partition.name)", "segment": "\(segment.rawValue)"]
         case .repair(let partition, .damageFound(let path)):

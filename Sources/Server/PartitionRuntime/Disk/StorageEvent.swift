@@ -73,6 +73,9 @@ enum StorageEvent: Sendable {
     case clockIsWrong(milliseconds: Int64?)
     case housekeepingFailed(Partition, LogError)
     case segmentsNotRemoved(Partition, FileError)
+    /// A pass of compaction has ended.
+    case compacted(Partition, cleanOffset: Int64)
+    case compactionFailed(Partition, LogError)
     case indexRebuilt(Partition, segment: Offset)
     case indexNotRebuilt(Partition, LogError)
     /// The scrubber found damage.

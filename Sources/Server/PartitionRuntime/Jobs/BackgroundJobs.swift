@@ -25,12 +25,12 @@ extension BackgroundJob {
 
 /// Jobs that share a limit.
 enum JobKind: Sendable {
-    case scrub, check, places, arrivals, segmentRemoval, folderRemoval, reopening
+    case scrub, check, places, arrivals, segmentRemoval, folderRemoval, reopening, cleaning
 
     /// The most jobs that run at once: no kind takes all threads from the syncs.
     var runningMax: Int {
         switch self {
-        case .scrub, .places, .arrivals: 1
+        case .scrub, .places, .arrivals, .cleaning: 1
         case .check, .segmentRemoval, .folderRemoval: 2
         case .reopening: 4
         }

@@ -97,9 +97,10 @@ struct ScrubJob: BackgroundJob {
             thread.jobs.add(JournalCheckJob())
         }
         for (partition, error) in findings {
-            // Retention, or a leader's conflicting entries, may have removed what was read.
+            // Retention, compaction or a leader's conflicting entries may have removed what was read.
             guard let log = thread.log(of: partition), let path = error.path,
-                log.log.storePaths.contains(path)
+                let read = logs.first(where: { $0.partition === partition })?.snapshot,
+                log.log.hasStore(path, of: read)
             else { continue }
             if log.replica.hasCopies {
                 thread.host.repairs.suspect(partition.group, store: path)

@@ -79,9 +79,12 @@ package final class ReplicaManager: Sendable {
     private func startShards(_ settings: StorageSettings, hasPeers: Bool) {
         var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
         nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
+        var cleaner = settings.cleaner
+        cleaner.limits.freeMin = settings.diskCriticalBytes
         for (number, shard) in shards.enumerated() {
             let node = ReplicaNode(nodeSettings, shard: number, of: commons, now: disk.clock.time)
             let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
+            host.cleaner.configure(cleaner, seed: .random(in: .min ... .max))
             let chores =
                 number == 0 ? ServerChores(disk, partitions: partitions, arrivals: arrivals) : nil
             shard.start(LogThread(shard, host: host, chores: chores, settings: settings))

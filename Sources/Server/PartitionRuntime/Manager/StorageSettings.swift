@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import HostCore
+
 /// The settings of a server's storage.
 package struct StorageSettings: Sendable, Equatable {
     /// Free bytes under which a warning is logged.
@@ -24,6 +26,8 @@ package struct StorageSettings: Sendable, Equatable {
     package var copyBytesPerSecond: Int = 100 << 20
     /// Milliseconds for which a partition keeps its leader before the preferred one takes over.
     package var leaderPauseMilliseconds: Int64 = 60_000
+    /// The memory, the rate and the interval of compaction.
+    package var cleaner = CleanerSettings()
 
     /// The default settings.
     package init() {}

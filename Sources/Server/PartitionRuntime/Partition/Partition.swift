@@ -89,6 +89,7 @@ public final class Partition: Sendable {
         var batchSizeMax: Int
         /// The codec that all batches are compressed with; `nil` keeps the producer's.
         var codec: CompressionCodec?
+        var policy = TopicSettings.CleanupPolicy.delete
 
         /// Whether batches that the server builds still need compression.
         var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
@@ -120,8 +121,18 @@ public final class Partition: Sendable {
     /// Applies a topic's settings to later appends.
     package func apply(_ settings: TopicSettings) {
         limits.withLock {
-            $0 = Limits(batchSizeMax: settings.messageBytesMax, codec: settings.codec)
+            $0 = Limits(
+                batchSizeMax: settings.messageBytesMax, codec: settings.codec,
+                policy: settings.cleanupPolicy)
         }
+    }
+
+    /// The fault for all requests to delete records, if the topic's policy forbids them.
+    package var deletionRefusal: Fault? {
+        guard limits.withLock({ $0.policy }) == .compact else { return nil }
+        return Fault(
+            .invalidArgument, "records of \(name) cannot be deleted: its cleanup.policy is compact",
+            hint: "Produce a tombstone for each key, or set cleanup.policy to compact,delete.")
     }
 
     /// The offset of the first record in the log.
@@ -257,10 +268,13 @@ public final class Partition: Sendable {
     /// The batch as it is to be stored.
     private func accept(_ batch: BatchBuffer) throws(BatchError) -> BatchBuffer {
         let limits = limits.withLock { $0 }
-        // Batches that the server built need no check.
-        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords { return batch }
+        let requiresKeys = limits.policy.compacts
+        // Batches that the server built are well-formed.
+        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords, !requiresKeys {
+            return batch
+        }
         return try BatchContent.accept(
-            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec)
+            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, requiresKeys: requiresKeys)
     }
 
     /// Appends a batch and waits until it has the topic's durability.
@@ -295,6 +309,7 @@ public final class Partition: Sendable {
                 .batchTooLarge,
                 "the record takes \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
         }
+        if limits.policy.compacts, record.key == nil { throw Fault(BatchError.missingKey(at: 0)) }
         if limits.packsRecords { return try appendAlone(record, trace) }
         let result = inbox.withLock { inbox -> Result<PendingRecord, Fault> in
             if let refusal = self.refusal(inbox, size: size) { return .failure(refusal) }
@@ -436,6 +451,7 @@ public final class Partition: Sendable {
     package func deleteRecords(
         before offset: Offset?, then complete: @escaping @Sendable (Result<Offset, Fault>) -> Void
     ) {
+        if let deletionRefusal { return complete(.failure(deletionRefusal)) }
         let isTaken = shard.submit(.deleteRecords(of: self, before: offset, then: complete))
         if !isTaken { complete(.failure(.stopping)) }
     }
@@ -477,7 +493,8 @@ public final class Partition: Sendable {
                 sizeBytes: published.snapshot?.size ?? 0,
                 segmentCount: published.snapshot?.segmentCount ?? 0,
                 state: published.state.rawValue,
-                damaged: ((published.snapshot?.damages ?? []) + published.found).map(\.offsets))
+                damaged: ((published.snapshot?.damages ?? []) + published.found).map(\.offsets),
+                cleanOffset: published.snapshot?.cleanOffset ?? .zero)
         }
     }
 

@@ -13,10 +13,12 @@ public struct PartitionDescription: Sendable, Equatable {
     public var state: String
     /// Ranges of offsets that cannot be read.
     public var damaged: [Range<Int64>]
+    /// The offset below which compaction has left one record for each key; 0 if it has not run.
+    public var cleanOffset: Offset
 
     package init(
         number: Int, logStartOffset: Offset, highWatermark: Offset, sizeBytes: UInt64,
-        segmentCount: Int, state: String, damaged: [Range<Int64>]
+        segmentCount: Int, state: String, damaged: [Range<Int64>], cleanOffset: Offset = .zero
     ) {
         self.number = number
         self.logStartOffset = logStartOffset
@@ -25,6 +27,7 @@ public struct PartitionDescription: Sendable, Equatable {
         self.segmentCount = segmentCount
         self.state = state
         self.damaged = damaged
+        self.cleanOffset = cleanOffset
     }
 
     /// Whether the offsets and the size are known: those of a partition that is `elsewhere` are 0.

@@ -113,6 +113,9 @@ struct LogThread {
     /// Whether the thread has let go of all replicas, and takes no more.
     var isStopping: Bool { phase == .stopped }
 
+    /// Whether compaction goes on; the next start removes the files of an unfinished pass.
+    var cleans: Bool { phase == .running && !disk.isRetired }
+
     /// Works until ``Order/stop``, then closes the logs.
     mutating func run() {
         while !hasFinished() {
@@ -124,6 +127,7 @@ struct LogThread {
             for command in commands { carryOut(command) }
             // Before the turn ends, which may begin a sync of a replica that is to be rebuilt.
             performRepairs()
+            if cleans { performCleaning() }
             endTurn()
             checkDisk()
             performRepairs()
@@ -164,7 +168,8 @@ struct LogThread {
     private func waitMilliseconds() -> Int {
         let now = disk.clock.monotonic()
         let sinceTurn = now - node.now.milliseconds
-        return Int(max(0, min(nextDiskCheck - now, node.idleMilliseconds - sinceTurn, 1000)))
+        let due = max(now, min(nextDiskCheck, cleans ? host.cleaner.wakeTime : .max))
+        return Int(max(0, min(due - now, node.idleMilliseconds - sinceTurn, 1000)))
     }
 
     private mutating func carryOut(_ command: Command) {

@@ -61,8 +61,8 @@ struct TopicDefaultsTests {
     }
 
     @Test(
-        "an unsupported setting keeps the others and suspends retention",
-        arguments: [("a.future.setting", "1"), ("cleanup.policy", "compact"), ("segment.ms", "0")])
+        "an unsupported setting keeps the others and suspends retention and compaction",
+        arguments: [("a.future.setting", "1"), ("cleanup.policy", "shrink"), ("segment.ms", "0")])
     func unsupported(name: String, value: String) {
         var topic = Self.topic(["max.message.bytes": "2048", "retention.bytes": "10"])
         topic.overrides.insert(TopicOverride(name: name, value: value), at: 0)
@@ -71,6 +71,7 @@ struct TopicDefaultsTests {
         #expect(settings.values.messageBytesMax == 2048)
         #expect(settings.values.retentionMilliseconds == -1)
         #expect(settings.values.retentionBytes == -1)
+        #expect(settings.values.suspendsCompaction)
     }
 
     @Test("an unsupported default suspends the retention of all topics until it is reset")

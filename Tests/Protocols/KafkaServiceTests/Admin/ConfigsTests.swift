@@ -211,9 +211,9 @@ struct AlterConfigsTests {
         _ = try await fixture.makeTopic("a")
         let cases: [(String, Int8, String, KafkaErrorCode)] = [
             ("cleanup.policy", 2, "delete", .none),
-            ("cleanup.policy", 2, "compact", .invalidConfig),
-            ("cleanup.policy", 3, "compact", .none),
-            ("cleanup.policy", 3, "delete", .invalidConfig),
+            ("cleanup.policy", 2, "shrink", .invalidConfig),
+            ("cleanup.policy", 2, "compact", .none),
+            ("cleanup.policy", 3, "delete", .none),
             ("retention.ms", 2, "5", .invalidConfig),
             ("retention.ms", 3, "5", .invalidConfig),
             ("colour", 2, "red", .invalidConfig),
@@ -222,7 +222,7 @@ struct AlterConfigsTests {
             let response = try await change([(2, "a", [(name, operation, value)])], on: fixture)
             #expect(response.responses.map(\.errorCode) == [code], "\(name) \(operation) \(value)")
         }
-        #expect(try overrides(fixture) == ["cleanup.policy=delete"])
+        #expect(try overrides(fixture) == ["cleanup.policy=compact"])
         await fixture.broker.close()
     }
 

@@ -92,7 +92,7 @@ struct CreateTopicsTests {
             (Self.topic("many", partitions: .max), .invalidPartitions),
             (Self.topic("three", replicas: 3), .invalidReplicationFactor),
             (Self.topic("nil", replicas: 0), .invalidReplicationFactor),
-            (Self.topic("compacted", configs: [("cleanup.policy", "compact")]), .invalidConfig),
+            (Self.topic("tiered", configs: [("remote.storage.enable", "true")]), .invalidConfig),
             (Self.topic("unknown", configs: [("colour", "red")]), .invalidConfig),
             (Self.topic("null", configs: [("retention.ms", nil)]), .invalidConfig),
             (Self.topic("big", configs: [("max.message.bytes", "1048577")]), .invalidConfig),
@@ -115,8 +115,8 @@ struct CreateTopicsTests {
             #expect(row.errorCode == code, "\(topic.name): \(row.errorMessage ?? "")")
             #expect((row.errorMessage == nil) == (code == .none), "\(topic.name)")
         }
-        let compacted = response.topics.first { $0.name == "compacted" }
-        #expect(compacted?.errorMessage?.contains("compaction is not supported") == true)
+        let tiered = response.topics.first { $0.name == "tiered" }
+        #expect(tiered?.errorMessage?.contains("own disk") == true)
         #expect(fixture.broker.topics.map(\.name) == ["good", "placed", "there"])
         #expect(try fixture.broker.topic("placed").partitionCount == 2)
         await fixture.broker.close()

@@ -70,6 +70,14 @@ struct PeerBytesTests {
             0000000000000001 0000000000000007 0000000000000001 0000000000000009 0000000000000064
             0000000000000002 0000000000000001 0000000000000001 0000000000000003 0000000000000004
             """)
+        var compacted = partition
+        (compacted.damaged, compacted.cleanOffset) = ([], 5)
+        check(
+            kind: 6, DescribeCall(groups: [group]), wideGroup, .init(partitions: [compacted]),
+            """
+            0000000000000002 0000000000000007 0000000000000001 0000000000000009 0000000000000064
+            0000000000000002 0000000000000001 0000000000000000 0000000000000005
+            """)
         #expect(
             PartitionState.allCases.map(\.rawValue) == [
                 "online", "read-only", "failed", "elsewhere",

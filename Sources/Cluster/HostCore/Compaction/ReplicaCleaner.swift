@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import CommitLog
+internal import RaftCore
+internal import Records
+package import Replication
+
+/// Compacts the logs of a host: one pass at a time, the most urgent one first, at a limited rate.
+///
+/// The owner calls ``nextStep()`` each turn, and ``end(_:_:)`` when a step has run.
+///
+/// Invariant: as with retention, a record is removed only under settings that were current at some moment
+/// after it was committed.
+package final class ReplicaCleaner {
+    /// The pass under way.
+    private struct Current {
+        let replica: Replica
+        let pass: CleaningPass
+        /// The time until which the pass waits for the confirmation of its settings; `nil` after that.
+        var unconfirmedUntil: Int64?
+        var isRunning = false
+        /// Whether the log has yet to take the result of the last step.
+        var needsAdvance = false
+        var isGivenUp = false
+        /// The bytes of the earlier steps.
+        var readBytes = 0
+        var writtenBytes = 0
+    }
+
+    /// Milliseconds between two checks for a commit, or for the end of another shard's pass.
+    private static let pause: Int64 = 50
+    /// Milliseconds for which a pass waits for its confirmation.
+    private static let patience: Int64 = 5000
+    /// The intervals for which a log is left alone after a failed pass.
+    private static let failurePause: Int64 = 4
+    /// The intervals after which a member that holds up purging counts as late.
+    private static let lateness: Int64 = 8
+
+    private var settings = CleanerSettings()
+    private let node: ReplicaNode
+    private let repairs: ReplicaRepairs
+    private var random = SplitMix64(seed: 0)
+    private var current: Current?
+    private var passCount: UInt64 = 0
+    /// The pass to report, so that it gets its confirmation.
+    private var unreported: PlannedPass?
+    /// Whether this shard has the server's turn, or waits for it.
+    private var isInTurns = false
+    /// The groups that had a pass due at the last look, the most urgent one last.
+    private var due: [GroupID] = []
+    private var failures: [GroupID: (error: LogError, time: Int64)] = [:]
+    private var nextLook = Int64.min
+    /// The time of the next step, by the rate.
+    private var nextStepTime: Int64 = 0
+    private var events: [(GroupID, CleaningEvent)] = []
+
+    init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
+        self.node = node
+        self.repairs = repairs
+    }
+
+    /// Sets the settings, and the secret from which hash keys and the salts of cleaned stores derive.
+    package func configure(_ settings: CleanerSettings, seed: UInt64) {
+        (self.settings, random) = (settings, SplitMix64(seed: seed))
+    }
+
+    private var now: Int64 { node.now.milliseconds }
+
+    /// The time at which ``nextStep()`` has work without any other event.
+    package var wakeTime: Int64 {
+        guard let current else { return due.isEmpty ? nextLook : min(nextLook, nextStepTime) }
+        return current.isRunning
+            ? nextLook : min(nextLook, current.unconfirmedUntil ?? nextStepTime)
+    }
+
+    /// The state of each compacted replica.
+    package var facts: [CleaningFacts] {
+        compacted.map { replica in
+            let isLate = replica.log.horizonWait >= Self.lateness * settings.interval
+            return CleaningFacts(
+                group: replica.group, dirtySize: replica.log.dirtySize,
+                horizonWait: replica.log.horizonWait,
+                failure: failures[replica.group].map { "\($0.error)" },
+                lateServers: isLate ? replica.membersBehindInCleaning.map(\.server) : [])
+        }
+    }
+
+    private var compacted: [Replica] {
+        node.sortedReplicas.filter { $0.log.settings.compaction != nil }
+    }
+
+    /// Removes and returns the events since the last call.
+    package func takeEvents() -> [(GroupID, CleaningEvent)] {
+        guard !events.isEmpty else { return [] }
+        defer { events = [] }
+        return events
+    }
+
+    /// Removes and returns the pass that has to be reported for its confirmation.
+    func takePlanned() -> PlannedPass? { unreported.take() }
+
+    /// Lets a pass run: the log has the current settings now, by which its swaps are checked.
+    func confirm(_ pass: PlannedPass) {
+        guard pass.number == passCount, current?.unconfirmedUntil != nil else { return }
+        current?.unconfirmedUntil = nil
+        current?.needsAdvance = true
+    }
+
+    /// Forgets a replica that was removed; a step that is running has no effect.
+    func remove(_ group: GroupID) {
+        failures[group] = nil
+        guard current?.replica.group == group else { return }
+        current?.isGivenUp = true
+        // The folder may get another log. The next start of this one removes the file.
+        if current?.isRunning == false { endPass() }
+    }
+
+    /// The step to run now, if any.
+    package func nextStep() -> CleaningStep? {
+        if now >= nextLook { look() }
+        if let deadline = current?.unconfirmedUntil, now >= deadline { endPass() }
+        guard now >= nextStepTime else { return nil }
+        if current == nil { begin() }
+        guard current?.isRunning == false, current?.unconfirmedUntil == nil else { return nil }
+        if current?.needsAdvance == true { advance() }
+        guard let next = current, !next.needsAdvance else { return nil }
+        current?.isRunning = true
+        nextStepTime = now
+        return CleaningStep(group: next.replica.group, pass: next.pass, discards: next.isGivenUp)
+    }
+
+    /// Takes the outcome of a step.
+    package func end(_ step: CleaningStep, _ error: LogError?) {
+        guard let ended = current, ended.pass === step.pass else {
+            preconditionFailure("no step of this pass is running")
+        }
+        let (read, written) = (
+            step.pass.readBytes - ended.readBytes, step.pass.writtenBytes - ended.writtenBytes
+        )
+        if read + written > 0 {
+            events.append((step.group, .progressed(read: read, written: written)))
+        }
+        if let rate = settings.bytesPerSecond {
+            nextStepTime += Int64((read + written) * 1000 / rate)
+        }
+        current?.readBytes = step.pass.readBytes
+        current?.writtenBytes = step.pass.writtenBytes
+        current?.isRunning = false
+        if let error, !ended.isGivenUp { fail(step.group, error) }
+        if ended.isGivenUp || error != nil { endPass() } else { advance() }
+    }
+
+    private func look() {
+        nextLook = now + settings.interval
+        var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
+        for replica in compacted {
+            node.tendCleaning(of: replica)
+            let failed = failures[replica.group]?.time
+            guard failed.map({ now - $0 >= Self.failurePause * settings.interval }) ?? true,
+                let need = replica.log.cleaningNeed(now: node.now.wall)
+            else { continue }
+            needs.append((need, replica.group))
+        }
+        failures = failures.filter { node.replica(of: $0.key)?.log.settings.compaction != nil }
+        due = needs.sorted { ($0.need, $0.group) < ($1.need, $1.group) }.map(\.group)
+    }
+
+    private func begin() {
+        if !due.isEmpty {
+            isInTurns = true
+            guard node.takeCleaningTurn() else {
+                nextStepTime = now + Self.pause
+                return
+            }
+        }
+        while let group = due.popLast() {
+            guard let replica = node.replica(of: group), trustsAges(of: replica),
+                let pass = replica.log.beginCleaning(
+                    now: node.now.wall, limits: settings.limits, seed: random.next())
+            else { continue }
+            current = Current(replica: replica, pass: pass)
+            guard node.settings.confirmsRetention else { return }
+            passCount += 1
+            current?.unconfirmedUntil = now + Self.patience
+            unreported = PlannedPass(group: group, number: passCount)
+            return
+        }
+        endPass()
+    }
+
+    /// Whether no wrong clock could let records be cleaned before their minimum lag.
+    private func trustsAges(of replica: Replica) -> Bool {
+        replica.log.settings.compaction?.lagMin == 0 || node.clocks.error(at: node.now) == nil
+    }
+
+    private func endPass() {
+        if isInTurns { node.endCleaningTurn() }
+        (current, isInTurns) = (nil, false)
+    }
+
+    private func advance() {
+        guard let (replica, pass) = current.map({ ($0.replica, $0.pass) }) else { return }
+        current?.needsAdvance = false
+        do throws(LogError) {
+            switch try node.advance(pass, of: replica) {
+            case .continuing, .swapped: break
+            case .waiting: wait(for: replica)
+            case .obsolete: current?.isGivenUp = true
+            case .finished:
+                endPass()
+                failures[replica.group] = nil
+                events.append(
+                    (replica.group, .finished(cleanOffset: replica.log.cleanOffset.rawValue)))
+                // The table of keys may have been too small for all that is dirty.
+                due.insert(replica.group, at: 0)
+            }
+        } catch {
+            current?.isGivenUp = true
+            fail(replica.group, error)
+        }
+    }
+
+    /// Pauses the pass until its log commits, unless the group has no leader and would hold up others.
+    private func wait(for replica: Replica) {
+        guard replica.raft.leader != nil else {
+            current?.isGivenUp = true
+            return
+        }
+        current?.needsAdvance = true
+        nextStepTime = max(nextStepTime, now + Self.pause)
+    }
+
+    private func fail(_ group: GroupID, _ error: LogError) {
+        failures[group] = (error, now)
+        due.removeAll { $0 == group }
+        events.append((group, .failed(error)))
+        if case .damaged(let damage) = error { repairs.suspect(group, store: damage.path) }
+    }
+}
