@@ -15,6 +15,7 @@ struct ConsumeCommand: Verb {
             #"cordwood consume orders --from @-15m -f '%o %k %v\n'"#,
             """
             Begins at the start and ends at the end that the topic has now, unless told otherwise.
+            With --latest it prints what a compacted topic stands for: the last record of each key.
 
             On a terminal each record is a line with its place and key. Elsewhere, or with -o raw,
             the values' own bytes are printed, each with a newline behind it: what was produced
@@ -41,6 +42,18 @@ struct ConsumeCommand: Verb {
 
     @Flag(help: "Wait for more records at the end.")
     var follow = false
+
+    @Flag(help: "Print only the last record of each key, unless that is a tombstone.")
+    var latest = false
+
+    @Option(help: "With --latest, a key to print; may be repeated. (default: all)")
+    var key: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "With --latest, the limit for the records. (default: 256MiB)", valueName: "size"),
+        transform: SizeText.bytes)
+    var memory: Int?
 
     @Option(
         name: [.short, .long], help: "The partition to read; may be repeated. (default: all)")
@@ -79,6 +92,14 @@ struct ConsumeCommand: Verb {
         if let count, count < 1 {
             throw Fault(.invalidUsage, "the number of records is \(count)", hint: "-n 10")
         }
+        if latest, follow || from != .position(.start) {
+            throw Fault(
+                .invalidUsage, "--latest reads a topic from its start to its end",
+                hint: "Leave --from and --follow out.")
+        }
+        if !latest, !key.isEmpty || memory != nil {
+            throw Fault(.invalidUsage, "--key and --memory are for --latest", hint: "Add --latest.")
+        }
         _ = try form(isTerminal: false)
     }
 
@@ -99,6 +120,7 @@ struct ConsumeCommand: Verb {
         var run = Run(printer: printer, session: session, remaining: count ?? .max)
         do {
             try await connection.withClient(in: session) { client in
+                if latest { return try await printLatest(of: client, &run) }
                 try await client.withConsumer(
                     topic, partitions: partition.isEmpty ? nil : partition,
                     from: from.position(now: session.now()), follow: follow
@@ -145,6 +167,24 @@ struct ConsumeCommand: Verb {
                         done: run.recordCount, total: nil, unit: .records,
                         elapsed: .now - run.began))
             }
+        }
+        run.buffer += run.printer.closing.utf8
+        try await flush(&run)
+    }
+
+    /// Prints the last record of each key, in the order of partitions and offsets.
+    private func printLatest(of client: CordwoodClient, _ run: inout Run) async throws {
+        let table = try await client.table(
+            topic, partitions: partition.isEmpty ? nil : partition,
+            keys: key.isEmpty ? nil : Set(key.map { Array($0.utf8) }), bytesMax: memory ?? 256 << 20
+        )
+        let records = table.values.sorted { ($0.partition, $0.offset) < ($1.partition, $1.offset) }
+        run.buffer += run.printer.opening.utf8
+        for found in records.prefix(run.remaining) {
+            let place = RecordPlace(topic: topic, partition: found.partition)
+            run.printer.append(found.record, from: place, to: &run.buffer)
+            run.recordCount += 1
+            if run.buffer.count >= Self.pieceBytes { try await flush(&run) }
         }
         run.buffer += run.printer.closing.utf8
         try await flush(&run)

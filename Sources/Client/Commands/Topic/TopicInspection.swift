@@ -23,7 +23,14 @@ struct TopicDescribeCommand: Verb {
         let description = try await connection.withClient(in: session) { client in
             try await client.describeTopic(topic)
         }
-        let partitions = Listing(description.partitions.map(Self.fields))
+        let isCompacted =
+            description.topic[setting: "cleanup.policy"]?.contains("compact") == true
+            || description.partitions.contains { $0.cleanOffset > .zero }
+        let partitions = Listing(
+            description.partitions.map { partition in
+                Self.fields(partition)
+                    + (isCompacted ? [.count("cleaned", Int(partition.cleanOffset.rawValue))] : [])
+            })
         guard output.format == .table else {
             guard case .object(var members) = TopicRow(description.topic).json else { return }
             members.append(.init("partition_states", .array(partitions.objects)))

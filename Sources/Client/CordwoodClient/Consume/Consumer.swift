@@ -3,8 +3,8 @@
 /// An asynchronous sequence of the records of a topic's partitions.
 ///
 /// Created by ``CordwoodClient/withConsumer(_:partitions:from:follow:bytesMax:_:)`` and iterated
-/// inside its scope, by one task at a time. Records of one partition come in order and without
-/// gaps; partitions are interleaved as their records arrive. Iteration drives the reading: a slow
+/// inside its scope, by one task at a time. Records of one partition come in order, with gaps
+/// only where compaction has removed some; partitions are interleaved as their records arrive. Iteration drives the reading: a slow
 /// loop slows the server down (backpressure).
 ///
 /// After a lost connection the consumer reconnects, or goes on at the next leader, and resumes after
@@ -110,13 +110,22 @@ extension CordwoodClient {
         follow: Bool = false, bytesMax: Int = 16 << 20,
         _ body: (Consumer) async throws -> Result
     ) async throws -> Result {
+        try await withConsumer(
+            topic, partitions: partitions, from: start, to: follow ? .never : .initial,
+            bytesMax: bytesMax, body)
+    }
+
+    func withConsumer<Result>(
+        _ topic: String, partitions: [Int]?, from start: StartPosition, to end: ReadPositions.End,
+        bytesMax: Int, _ body: (Consumer) async throws -> Result
+    ) async throws -> Result {
         guard bytesMax > 0 else {
             throw CordwoodError(.invalidArgument, "bytesMax is \(bytesMax), and must be positive")
         }
         // Resolve offsets only once, so that a reconnect neither skips nor repeats records.
         let bounds = try await listOffsets(topic, partitions: partitions, at: start)
         let engine = ConsumerEngine(
-            topic: topic, bounds: bounds, follow: follow, bytesMax: bytesMax, client: self)
+            topic: topic, bounds: bounds, to: end, bytesMax: bytesMax, client: self)
         return try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await engine.run() }
             let result = try await body(Consumer(engine.handoff))

@@ -11,17 +11,18 @@ internal import Records
 final class ConsumerEngine: Sendable {
     let handoff = Handoff<[ConsumedBatch]>()
     private let topic: String
-    private let follow: Bool
+    private let end: ReadPositions.End
     private let messageBytesMax: Int32
     private let client: CordwoodClient
     private let bounds: [FoundOffset]
 
     init(
-        topic: String, bounds: [FoundOffset], follow: Bool, bytesMax: Int, client: CordwoodClient
+        topic: String, bounds: [FoundOffset], to end: ReadPositions.End, bytesMax: Int,
+        client: CordwoodClient
     ) {
         self.topic = topic
         self.bounds = bounds
-        self.follow = follow
+        self.end = end
         self.client = client
         // The transport buffers up to ten messages, and each end of the handoff one more.
         messageBytesMax = Int32(clamping: max(1, min(bytesMax / 12, 1 << 20)))
@@ -29,14 +30,14 @@ final class ConsumerEngine: Sendable {
 
     /// Reads until the end, a permanent failure, or cancellation.
     func run() async {
-        var positions = ReadPositions(bounds, follow: follow)
+        var positions = ReadPositions(bounds, to: end)
         while true {
             let partitions = positions.wanted.map(\.partition)
             await client.servers.probeLeaders(of: partitions, in: topic)
             let groups = client.servers.byLeader(partitions, of: topic)
             let parts = groups.map { ReadProgress(positions.of($0.partitions)) }
-            if let end = await read(zip(groups, parts).map { ($0.server, $1) }) {
-                return handoff.finish(end)
+            if let result = await read(zip(groups, parts).map { ($0.server, $1) }) {
+                return handoff.finish(result)
             }
             positions = ReadPositions(joining: parts.map(\.positions))
         }
@@ -130,7 +131,7 @@ final class ConsumerEngine: Sendable {
             StartPosition.offset(offsets.lowerBound)
                 .message(topic: topic, partition: Int32(partition))
         }
-        request.follow = follow
+        request.follow = end != .initial
         request.messageBytesMax = max(1, messageBytesMax / Int32(clamping: streamCount))
         request.encoded = true
         return request

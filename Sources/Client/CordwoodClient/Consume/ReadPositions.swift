@@ -10,20 +10,30 @@ struct ReadPositions {
     private struct Bounds {
         let partition: Int
         var next: Offset
-        let end: Offset
+        var end: Offset
     }
+
+    /// Where the reading of a partition ends.
+    enum End {
+        /// At the end that it had at the beginning.
+        case initial
+        /// At the end that it has when the reader gets there.
+        case current
+        case never
+    }
+
+    private let end: End
 
     /// In the order of the request.
     private var bounds: [Bounds]
 
     /// Creates positions at the offsets that were looked up.
-    ///
-    /// - Parameter follow: Whether to read past the current end.
-    init(_ found: [FoundOffset], follow: Bool) {
+    init(_ found: [FoundOffset], to end: End) {
+        self.end = end
         bounds = found.map {
             Bounds(
                 partition: $0.partition, next: $0.offset,
-                end: follow ? Offset(Int64.max) : $0.highWatermark)
+                end: end == .never ? Offset(Int64.max) : $0.highWatermark)
         }
     }
 
@@ -33,7 +43,9 @@ struct ReadPositions {
     }
 
     /// Joins the positions of different partitions.
-    init(joining parts: [ReadPositions]) { bounds = parts.flatMap(\.bounds) }
+    init(joining parts: [ReadPositions]) {
+        (bounds, end) = (parts.flatMap(\.bounds), parts.first?.end ?? .initial)
+    }
 
     /// The positions of some of the partitions.
     func of(_ partitions: [Int]) -> ReadPositions {
@@ -57,6 +69,9 @@ struct ReadPositions {
             )
         }
         let next = bounds[index].next
+        if end == .current, next < bounds[index].end {
+            bounds[index].end = max(bounds[index].end, Offset(message.highWatermark))
+        }
         // The server may go on reading a partition that has reached its end: ignore those records.
         let wanted = next..<max(next, bounds[index].end)
         let batches = try message.withEncodedBatches { bytes in

@@ -173,6 +173,7 @@ extension PartitionDescription {
             leaderAddress: message.leaderAddress.isEmpty ? nil : message.leaderAddress,
             replicas: message.replicas,
             // A range that ends before its start counts as empty.
-            damaged: message.damaged.map { Offset($0.start)..<Offset(max($0.start, $0.end)) })
+            damaged: message.damaged.map { Offset($0.start)..<Offset(max($0.start, $0.end)) },
+            cleanOffset: Offset(message.cleanOffset))
     }
 }

@@ -59,7 +59,9 @@ public struct PartitionDescription: Sendable, Hashable {
     public let replicas: [String]
     /// Ranges of damaged offsets, which cannot be read.
     public let damaged: [Range<Offset>]
+    /// The offset below which compaction has left one record for each key; 0 if it has not run.
+    public let cleanOffset: Offset
 
-    /// The number of offsets from the log start to the high watermark.
+    /// The number of offsets from the log start to the high watermark; compaction leaves fewer records.
     public var recordCount: Int { highWatermark.distance(from: logStartOffset) }
 }

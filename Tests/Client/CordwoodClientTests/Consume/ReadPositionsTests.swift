@@ -11,7 +11,7 @@ import Testing
 struct ReadPositionsTests {
     @Test("reading ends where the partitions ended when it began")
     func bounded() throws {
-        var positions = ReadPositions([found(0, 0, end: 3), found(1, 5, end: 5)], follow: false)
+        var positions = ReadPositions([found(0, 0, end: 3), found(1, 5, end: 5)], to: .initial)
         #expect(positions.wanted.map(\.partition) == [0])
         // The server has read past the end meanwhile: those records are ignored.
         let batches = try positions.receive(message(0, ["a", "b", "c", "d"], at: 0), topic: "t")
@@ -20,9 +20,20 @@ struct ReadPositionsTests {
         #expect(positions.isAtEnd && positions.wanted.isEmpty)
     }
 
+    @Test("reading to the current end goes on until it has met the high watermark, and no further")
+    func currentEnd() throws {
+        var positions = ReadPositions([found(0, 0, end: 2)], to: .current)
+        for (offset, end, texts) in [(0, 4, ["a", "b"]), (2, 4, ["c", "d"]), (4, 6, [])] {
+            var next = message(0, texts.isEmpty ? ["e"] : texts, at: Offset(offset))
+            next.highWatermark = Int64(end)
+            #expect(try positions.receive(next, topic: "t").flatMap(\.records).map(\.text) == texts)
+            #expect(positions.isAtEnd == (offset > 0))
+        }
+    }
+
     @Test("a reader that follows never ends, and goes on behind what came")
     func following() throws {
-        var positions = ReadPositions([found(0, 2, end: 2)], follow: true)
+        var positions = ReadPositions([found(0, 2, end: 2)], to: .never)
         #expect(!positions.isAtEnd)
         let batches = try positions.receive(message(0, ["a", "b", "c", "d"], at: 0), topic: "t")
         #expect(batches.flatMap(\.records).map(\.text) == ["c", "d"])
@@ -33,7 +44,7 @@ struct ReadPositionsTests {
 
     @Test("offsets that no record holds are passed over by the server's word")
     func gap() throws {
-        var positions = ReadPositions([found(0, 0, end: 9)], follow: false)
+        var positions = ReadPositions([found(0, 0, end: 9)], to: .initial)
         var empty = message(0, [], at: 0)
         empty.nextOffset = 6
         #expect(try positions.receive(empty, topic: "t").isEmpty)
@@ -42,7 +53,7 @@ struct ReadPositionsTests {
 
     @Test("a partition that was not asked for is refused")
     func foreign() {
-        var positions = ReadPositions([found(0, 0, end: 9)], follow: false)
+        var positions = ReadPositions([found(0, 0, end: 9)], to: .initial)
         #expect(throws: CordwoodError.self) {
             try positions.receive(message(1, ["a"], at: 0), topic: "t")
         }
@@ -50,7 +61,7 @@ struct ReadPositionsTests {
 
     @Test("a message that is damaged moves nothing")
     func damaged() throws {
-        var positions = ReadPositions([found(0, 0, end: 9)], follow: false)
+        var positions = ReadPositions([found(0, 0, end: 9)], to: .initial)
         var damaged = message(0, ["a"], at: 0)
         damaged.encodedBatches[damaged.encodedBatches.count - 1] ^= 1
         #expect(throws: CordwoodError.self) { try positions.receive(damaged, topic: "t") }
