@@ -10,6 +10,8 @@ public struct ServersOptions: RunOptions {
     public var allowsWAL = true
     /// The log shards of each server; 1, 2 or 5, drawn from the seed, if `nil`.
     public var shardCount: Int?
+    /// Whether topics are compacted; drawn from the seed if `nil`.
+    public var compacts: Bool?
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -33,6 +35,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case storeReplaced, healthProbed
     case walBatch, walFlush, walReplayed, walFailed, walDamaged
     case shardCountChanged, shardHung
+    case recordSuperseded, tombstonePurged
 }
 
 /// The result of a run.

@@ -40,6 +40,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Give no server a write-ahead log.")
     var noWal = false
 
+    @Flag(help: "Compact the topics in every run.")
+    var compact = false
+
     @Flag(help: "Print each event.")
     var verbose = false
 
@@ -72,7 +75,7 @@ extension Servers: SeededCommand {
 
     var arguments: [String] {
         ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) + (noWal ? ["--no-wal"] : [])
-            + (shards.map { ["--shards", "\($0)"] } ?? [])
+            + (shards.map { ["--shards", "\($0)"] } ?? []) + (compact ? ["--compact"] : [])
     }
 
     var options: [ServersOptions] {
@@ -80,6 +83,7 @@ extension Servers: SeededCommand {
         options.serverCount = servers
         options.allowsWAL = !noWal
         options.shardCount = shards
+        options.compacts = compact ? true : nil
         options.leftOut = leaveOut.numbers
         return [options]
     }

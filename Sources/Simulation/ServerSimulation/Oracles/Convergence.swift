@@ -185,15 +185,22 @@ struct Convergence {
                 replica.callers?.spec.folder == folder
             else { throw Difference(text: "\(process.name) has not opened \(folder.name)") }
             let settings = defaults.settings(of: topic).values
-            let log = replica.log.settings
+            let (log, expected) = (replica.log.settings, settings.logSettings)
             try expect(
-                log.retentionAge ?? -1 == settings.retentionMilliseconds
-                    && log.retentionSize.map { Int64($0) } ?? -1 == settings.retentionBytes
-                    && log.segmentAgeMax == settings.segmentMilliseconds
+                (log.retentionAge, log.retentionSize, log.segmentAgeMax, log.compaction)
+                    == (
+                        expected.retentionAge, expected.retentionSize, expected.segmentAgeMax,
+                        expected.compaction
+                    )
                     && replica.syncing
                         == (placement.replicas.count > 1
                             ? .always : SyncPolicy(settings.durability)),
                 "the log of \(replica.name) has other settings than its topic")
+            guard log.compaction != nil else { continue }
+            try expect(
+                replica.log.cleanOffset == replica.log.highWatermark && !replica.log.awaitsHorizon
+                    || log.compaction?.lagMax == .max,
+                "the compaction of \(replica.name) does not end")
         }
         let open = process.shards.replicas.compactMap { $0.callers?.spec.folder }
         try expect(open.count == folders.count, "\(process.name) has a replica too many")
@@ -208,7 +215,13 @@ struct Convergence {
     /// Checks the records and the committed offsets.
     func checkContent() {
         for (group, topic, _) in partitions where topic.id != GroupsTopic.id {
-            for replica in replicas(of: group) { world.records.checkContent(of: replica) }
+            let mayHaveLost =
+                world.records.mayHaveLostRecords(group) || world.plan.relaxesDurability
+            for replica in replicas(of: group) {
+                world.records.checkContent(
+                    of: replica, besides: world.compactions.check(replica, mayHaveLost: mayHaveLost)
+                )
+            }
         }
         for log in groupLogs {
             for core in processes.compactMap({ $0.coordinators.core(of: log) }) {

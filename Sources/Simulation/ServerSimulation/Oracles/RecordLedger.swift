@@ -73,7 +73,10 @@ final class RecordLedger {
         let defaults = TopicDefaults(of: state, configured: configured)
         for topic in state.topics {
             let settings = defaults.settings(of: topic).values
-            let period = Period(age: settings.retentionMilliseconds, bytes: settings.retentionBytes)
+            let period =
+                settings.cleanupPolicy.deletes
+                ? Period(age: settings.retentionMilliseconds, bytes: settings.retentionBytes)
+                : Period(age: -1, bytes: -1)
             var known = periods[topic.id] ?? []
             if let last = known.last {
                 guard (last.age, last.bytes) != (period.age, period.bytes) else { continue }
@@ -129,16 +132,18 @@ final class RecordLedger {
     }
 
     /// Checks that a log has the acknowledged records, and each producer's in order and once.
-    func checkContent(of replica: Replica) {
+    ///
+    /// - Parameter removed: The serial numbers of the records that compaction was allowed to remove.
+    func checkContent(of replica: Replica, besides removed: [Offset: UInt64]) {
         checkStart(of: replica)
-        var serials: [Offset: UInt64] = [:]
+        var serials = removed
         var latest: [[UInt8]: UInt64] = [:]
         do throws(Fault) {
             try replica.log.snapshot.forEachRecord(from: .zero, of: replica.name) {
                 record in
-                let serial = (record.value ?? []).reduce(0) { $0 << 8 | UInt64($1) }
+                let (producer, serial) = record.origin
                 serials[record.offset] = serial
-                if latest.updateValue(serial, forKey: record.key ?? []) ?? 0 >= serial {
+                if latest.updateValue(serial, forKey: producer) ?? 0 >= serial {
                     timeline.fail("offset \(record.offset) of \(replica.name) is out of order")
                 }
             }

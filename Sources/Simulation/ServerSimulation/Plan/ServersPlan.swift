@@ -52,6 +52,8 @@ struct ServersPlan {
     /// Bounds that a long life reaches, often tiny.
     private(set) var limits = HistoryLimits()
     let journalSizeMax: UInt64
+    /// `nil` for topics without compaction.
+    let compaction: CompactionPlan?
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, _ options: ServersOptions) {
@@ -97,6 +99,7 @@ struct ServersPlan {
         limits.termsMax = repairs.termsMax
         if isOld { limits.configurationsMax = 3 }
         journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
+        compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
     }
 
     /// Limits so small that each is reached.

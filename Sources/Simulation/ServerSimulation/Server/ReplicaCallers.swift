@@ -32,6 +32,8 @@ final class ReplicaCallers {
     /// The log start offset and the term of leadership that were published last.
     var start = Offset.zero
     var leadingTerm: Term?
+    /// The offset up to which the ``CompactionLedger`` has read the log.
+    var readEnd = Offset.zero
     /// The batches that the node has not taken yet.
     var queued: [Append] = []
 

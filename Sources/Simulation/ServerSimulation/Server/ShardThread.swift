@@ -44,6 +44,8 @@ final class ShardThread {
     private var walWork: [Int: WALWork] = [:]
     private var walWorkCount = 0
     private var reported: (isFull: Bool?, capacity: ServerCapacity?)
+    /// The group for which a step of compaction runs.
+    private var cleaning: GroupID?
     private var nextLook: Int64 = 0
     private var stalledUntil: Int64 = 0
     private let (waker, timer): (Alarm, Alarm)
@@ -55,6 +57,9 @@ final class ShardThread {
         self.process = process
         (waker, timer) = (Alarm(process), Alarm(process))
         host = ReplicaHost(node, leaderPause: process.world.plan.leaderPause)
+        if let plan = process.world.plan.compaction {
+            host?.cleaner.configure(plan.cleaner, seed: process.random.next())
+        }
         for record in records where !record.isForgotten { self.records[record.group] = record }
     }
 
@@ -194,8 +199,9 @@ final class ShardThread {
             }
             first.runBacklog(host)
         }
-        order {
-            permit != nil && (groups.isEmpty || !$0.isSyncing(any: groups))
+        order { [self] host in
+            permit != nil && (groups.isEmpty || !host.isSyncing(any: groups))
+                && !groups.contains { $0 == cleaning }
         } run: { host in
             if let permit { run(host, permit) }
         }
@@ -303,9 +309,37 @@ final class ShardThread {
             look(at: host)
         }
         performRepairs(of: host)
+        let cleans = world.plan.compaction != nil && host.node.writeAheadLog?.isClosing != true
+        if cleans { clean(host) }
         endTurn(host)
         performRepairs(of: host)
-        timer.set(after: min(host.node.idleMilliseconds, nextLook - now)) { [self] in turn() }
+        let pause = cleans ? max(0, host.cleaner.wakeTime - host.node.now.milliseconds) : .max
+        timer.set(after: min(host.node.idleMilliseconds, nextLook - now, pause)) { [self] in turn()
+        }
+    }
+
+    private func clean(_ host: ReplicaHost) {
+        for (group, event) in host.cleaner.takeEvents() {
+            if case .progressed = event { continue }
+            process.trace("\(host.node.replica(of: group)?.name ?? "a log"): \(event)")
+            let machine = process.machine
+            guard case .failed(let error) = event, process.isAlive, !machine.isDamaged,
+                !machine.isDiskFailing, !machine.isLost
+            else { continue }
+            if case .diskFull = error { continue }
+            if case .file(let cause) = error, cause.reason == .noSpace { continue }
+            process.timeline.fail("\(process.name) has sound files, and cannot compact: \(error)")
+        }
+        guard let step = host.cleaner.nextStep() else { return }
+        cleaning = step.group
+        process.after(process.diskTime()) { [self] in
+            let error = step.run()
+            submit { [self] host in
+                cleaning = nil
+                host.cleaner.end(step, error)
+                runBacklog(host)
+            }
+        }
     }
 
     private func endTurn(_ host: ReplicaHost) {
@@ -381,6 +415,17 @@ final class ShardThread {
             process.control.publish(snapshot)
         } else if !process.machine.isLost {
             if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
+            if world.plan.compaction != nil, callers.spec.topicSettings != nil,
+                replica.group.topic != GroupsTopic.id
+            {
+                let mayDiffer =
+                    world.records.mayHaveLostRecords(replica.group) || world.plan.relaxesDurability
+                callers.readEnd = world.compactions.read(
+                    replica, from: callers.readEnd, mayDiffer: mayDiffer)
+                if !process.machine.isDamaged {
+                    world.compactions.check(replica, mayHaveLost: mayDiffer)
+                }
+            }
             if term != nil, term != callers.leadingTerm {
                 world.records.checkLeader(replica)
                 world.replicas.checkEpoch(of: replica)
@@ -452,8 +497,9 @@ final class ShardThread {
     }
 
     private func revive(at host: ReplicaHost) {
-        let isDue = { [process] (revival: Revival) in
+        let isDue = { [process, cleaning] (revival: Revival) in
             !revival.awaitsRebuild && host.mayReopen(revival.spec, in: process.directory)
+                && revival.spec.group != cleaning
         }
         let due = revivals.filter(isDue)
         revivals.removeAll(where: isDue)

@@ -16,6 +16,9 @@ final class Producer {
         var serial: UInt64
         var time: Int64
         var sequence: Int32
+        /// The key in a run with compaction, and whether the record is a tombstone.
+        var key: UInt8?
+        var deletes = false
     }
 
     private unowned let world: World
@@ -86,9 +89,14 @@ final class Producer {
         let topic = random.pick(topics)
         let group = GroupID(topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1)))
         batchCount += 1
-        return Batch(
+        var batch = Batch(
             group: group, serial: UInt64(number) << 32 | batchCount, time: world.timeline.now,
             sequence: sequences[group] ?? 0)
+        if let plan = world.plan.compaction {
+            batch.key = UInt8(random.pick(1...plan.keyCount))
+            batch.deletes = random.happens(percent: plan.tombstonePercent)
+        }
+        return batch
     }
 
     private func send(_ batch: Batch, as id: Int64, to process: ServerProcess) {
@@ -97,7 +105,9 @@ final class Producer {
         value.appendBigEndian(batch.serial)
         var builder = BatchBuilder(capacity: 128)
         builder.append(
-            key: key, value: value, timestamp: Timestamp(milliseconds: World.epoch + batch.time))
+            key: batch.key.map { [$0] } ?? key, value: batch.deletes ? nil : value,
+            headers: batch.key == nil ? [] : [.init("producer", key), .init("serial", value)],
+            timestamp: Timestamp(milliseconds: World.epoch + batch.time))
         let buffer = builder.finish(nextCapacity: 0)
         BatchHeader.number(
             buffer.mutableBytes, producerID: id, epoch: 0, baseSequence: batch.sequence)
@@ -131,5 +141,14 @@ final class Producer {
             (id, pending) = (nil, nil)
         case .failure: resume(after: 100)
         }
+    }
+}
+
+extension Record {
+    /// The id of the ``Producer`` that has sent the record, and the record's serial number.
+    var origin: (producer: [UInt8], serial: UInt64) {
+        let (producer, serial) =
+            headers.isEmpty ? (key, value) : (headers[0].value, headers[1].value)
+        return (producer ?? [], (serial ?? []).reduce(0) { $0 << 8 | UInt64($1) })
     }
 }

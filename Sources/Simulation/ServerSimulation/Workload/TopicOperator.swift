@@ -40,12 +40,14 @@ struct TopicOperator {
         case "replicas": random.pick(["auto", few ?? "1", few ?? "2", "3", "5"])
         case "durability":
             world.plan.relaxesDurability ? random.pick(["fsync", "os", "interval(200)"]) : "fsync"
+        case "cleanup.policy": random.pick(["delete", "compact", "delete,compact"])
         default: "\(100_000 + salt)"
         }
     }
 
     private mutating func settingName() -> String {
-        random.pick([
+        if world.plan.compaction != nil, random.happens(percent: 20) { return "cleanup.policy" }
+        return random.pick([
             "retention.ms", "retention.ms", "retention.ms", "retention.bytes", "segment.ms",
             "max.message.bytes", "durability", "replicas",
         ])
@@ -56,6 +58,10 @@ struct TopicOperator {
         var settings: [TopicOverride] = []
         for name in ["retention.ms", "segment.ms", "durability"] where random.happens(percent: 40) {
             settings.append(TopicOverride(name: name, value: value(of: name)))
+        }
+        // A cluster below the feature level has to get topics too.
+        if let plan = world.plan.compaction, world.plan.featureLevelMax == .max {
+            settings += plan.settings(&random)
         }
         let replicas: ReplicaCount = random.pick(
             [

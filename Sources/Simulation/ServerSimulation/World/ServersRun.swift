@@ -66,7 +66,7 @@ struct ServersRun {
             timeline.after(time) { topics.create() }
         }
         // The timeline keeps the clients.
-        for number in 0..<3 { _ = Producer(number, in: world) }
+        for number in 0..<(plan.compaction == nil ? 3 : 8) { _ = Producer(number, in: world) }
         _ = Committer(in: world)
         cluster.keepUp()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {

@@ -16,6 +16,7 @@ final class World {
     let history: MetadataHistory
     let settings: SettingsLedger
     let records: RecordLedger
+    let compactions: CompactionLedger
     let offsets: OffsetLedger
     let replicas: ReplicaLedger
     var random: SplitMix64
@@ -39,15 +40,18 @@ final class World {
         network = PeerNetwork(machines, timeline, latency: plan.latency, random: random.fork())
         settings = SettingsLedger(timeline)
         records = RecordLedger(timeline, skewMax: plan.skewMax)
+        compactions = CompactionLedger(timeline)
         offsets = OffsetLedger(timeline)
         replicas = ReplicaLedger(timeline)
         history = MetadataHistory(timeline)
         self.random = random
-        history.observer = { [settings, records, replicas, machines] event, before, after in
+        history.observer = {
+            [settings, records, compactions, replicas, machines] event, before, after in
             if let event { settings.check(event, from: before, to: after) }
             // Defaults that are not recorded act only on a server that is the only one.
             let only = machines.first { $0.name == after.servers.first?.name } ?? machines[0]
             records.noteSettings(of: after, configured: only.topicDefaults)
+            compactions.noteSettings(of: after)
             replicas.note(event, from: before, to: after)
         }
     }

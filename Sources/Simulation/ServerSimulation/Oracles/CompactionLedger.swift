@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+/// The committed records as they were before compaction; checks what the replicas leave of them.
+final class CompactionLedger {
+    /// A committed record, and when a replica first showed it.
+    private struct Entry {
+        var record: Record
+        var time: Int64
+
+        var sentTime: Int64 { record.timestamp.rawValue - World.epoch }
+    }
+
+    private let timeline: Timeline
+    private var logs: [GroupID: [Offset: Entry]] = [:]
+    /// The time until which each topic was compacted.
+    private var ends: [TopicID: Int64] = [:]
+    /// The lowest `delete.retention.ms` that each topic has had.
+    private var retentions: [TopicID: Int64] = [:]
+
+    init(_ timeline: Timeline) { self.timeline = timeline }
+
+    /// Takes the settings of a committed state.
+    func noteSettings(of state: ClusterState) {
+        for topic in state.topics {
+            let settings = TopicDefaults().settings(of: topic).values
+            retentions[topic.id] = min(retentions[topic.id] ?? .max, settings.tombstoneRetention)
+            if settings.cleanupPolicy.compacts {
+                ends[topic.id] = .max
+            } else if ends[topic.id] == .max {
+                ends[topic.id] = timeline.now
+            }
+        }
+    }
+
+    /// Takes the committed records of a replica from an offset on, and returns the offset after them.
+    func read(_ replica: Replica, from start: Offset, mayDiffer: Bool) -> Offset {
+        let group = replica.group
+        // A damaged log is read again after its repair.
+        let end = try? replica.log.snapshot.forEachRecord(from: start, of: replica.name) { record in
+            let known = logs[group]?[record.offset]?.record
+            guard known != record else { return }
+            if known != nil, !mayDiffer {
+                timeline.fail("offset \(record.offset) of \(replica.name) has changed")
+            }
+            logs[group, default: [:]][record.offset] = Entry(record: record, time: timeline.now)
+        }
+        return end ?? start
+    }
+
+    /// Checks that a replica lacks only records that compaction may remove, and returns their serial
+    /// numbers.
+    ///
+    /// - Parameter mayHaveLost: Whether the partition may have lost committed records.
+    @discardableResult
+    func check(_ replica: Replica, mayHaveLost: Bool) -> [Offset: UInt64] {
+        guard let end = ends[replica.group.topic] else { return [:] }
+        let snapshot = replica.log.snapshot
+        var present: Set<Offset> = []
+        // The check of the acknowledged records reports a log that stays unreadable.
+        let read = try? snapshot.forEachRecord(from: .zero, of: replica.name) {
+            present.insert($0.offset)
+        }
+        guard read != nil else { return [:] }
+        let history = (logs[replica.group] ?? [:]).sorted { $0.key < $1.key }.map(\.value)
+        let missing = history.filter { entry in
+            let offset = entry.record.offset
+            return offset >= snapshot.logStartOffset && offset < snapshot.highWatermark
+                && !present.contains(offset)
+        }
+        for entry in missing where !mayHaveLost {
+            let others = history.filter { $0.record.key == entry.record.key }.map(\.record.offset)
+            let flaw: String? =
+                if entry.sentTime > end {
+                    "was sent when the topic was not compacted any more"
+                } else if others.last != entry.record.offset {
+                    nil
+                } else if entry.record.value != nil {
+                    "is the last record of its key"
+                } else if others.contains(where: present.contains) {
+                    "is the tombstone of a value that it has"
+                } else if timeline.now - entry.time < retentions[replica.group.topic] ?? 0 {
+                    "is a tombstone within its retention"
+                } else {
+                    nil
+                }
+            if let flaw {
+                timeline.fail("\(replica.name) lacks offset \(entry.record.offset), which \(flaw)")
+            }
+            timeline.mark(others.last == entry.record.offset ? .tombstonePurged : .recordSuperseded)
+        }
+        return Dictionary(missing.map { ($0.record.offset, $0.record.origin.serial) }) { $1 }
+    }
+}
