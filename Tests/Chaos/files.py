@@ -41,6 +41,9 @@ class Harm:
         kinds = [self.partitions, self.partitions, GROUP_LOGS] + [[METADATA_LOG]] * with_metadata
         for logs in self.chance.sample(kinds, LOGS_AT_ONCE):
             self._damage_one([log for log in logs if self._tolerates_damage(log)])
+        if self.cluster.compacted:
+            logs = [log for log in self.partitions if log.topic in self.cluster.compacted]
+            self._damage_one([log for log in logs if self._tolerates_damage(log)])
 
     def state(self) -> None:
         if self.chance.random() < 0.3:
@@ -62,8 +65,8 @@ class Harm:
             folder = log.folder(self.host.data)
             if folder is None:
                 continue
-            # A running server may remove a segment at any moment.
-            with contextlib.suppress(damage.NothingToDamage, FileNotFoundError):
+            # A running server may remove a segment at any moment, or replace it by a shorter one.
+            with contextlib.suppress(damage.NothingToDamage, FileNotFoundError, IndexError):
                 damage.FAULTS[name](folder, self.chance)
                 print(f"{'':11}{name}: {log}", flush=True)
                 self.damaged[log] = self._last_index(log)
@@ -130,8 +133,7 @@ def wait_until_equal(cluster: Cluster, last_indexes: dict[Log, int | None]) -> N
     """Waits until the replicas of logs are equal up to an index, or to their ends for `None`."""
     deadline = time.monotonic() + SECONDS
     while True:
-        found = {log: list(damage.differences(log, directories(cluster), index))
-                 for log, index in last_indexes.items()}
+        found = {log: differences(cluster, log, index) for log, index in last_indexes.items()}
         last_indexes = {log: index for log, index in last_indexes.items() if found[log]}
         obstacles = [*itertools.chain(*found.values()),
                      *damage.unfinished_rebuilds(directories(cluster))]
@@ -146,4 +148,11 @@ def wait_until_equal(cluster: Cluster, last_indexes: dict[Log, int | None]) -> N
 
 def compare_stopped(cluster: Cluster, logs: list[Log]) -> list[str]:
     return [difference for log in logs
-            for difference in damage.differences(log, directories(cluster), are_stopped=True)]
+            for difference in differences(cluster, log, are_stopped=True)]
+
+
+def differences(cluster: Cluster, log: Log, last_index: int | None = None,
+                are_stopped: bool = False) -> list[str]:
+    if compare := cluster.compacted.get(log.topic):
+        return list(compare(log, directories(cluster), last_index))
+    return list(damage.differences(log, directories(cluster), last_index, are_stopped))

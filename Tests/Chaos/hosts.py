@@ -92,6 +92,10 @@ class Cluster:
         self.spares = {}
         self.has_disks = has_disks
         self.topics = []
+        # For each compacted topic, the function that compares the files of a partition's replicas.
+        self.compacted = {}
+        # Further settings of all servers.
+        self.settings = {}
         # Servers that are drained, by name: their host, or None if that has another server already.
         self.leaving = {}
         # The last failed call at each host, for the report of a failed run.
@@ -103,6 +107,7 @@ class Cluster:
         for number in self.network.hosts:
             disk = Disk(self.directory / f"disk-{number}") if self.has_disks else None
             self.spares[number] = Host(number, self.binary, self.directory, self.network, disk)
+            self.spares[number].settings |= self.settings
         # One after the other, so that their numbers are known.
         for number in range(1, SERVERS + 1):
             self.add(number)

@@ -26,6 +26,7 @@ import faults  # noqa: E402
 import files  # noqa: E402
 import network  # noqa: E402
 from calls import Caller  # noqa: E402
+from compaction import CompactingWorkload  # noqa: E402
 from hosts import Cluster  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
@@ -39,13 +40,14 @@ OPERATORS = (Topics, Settings, Retention, Rules)
 class Run:
     """One cluster with its clients."""
 
-    def __init__(self, cluster, seed):
+    def __init__(self, cluster, seed, compacts):
         self.cluster = cluster
         self.violations = []
         self.began = time.monotonic()
         self.timeline = Timeline()
-        self.workload = Workload(
-            cluster, WRITERS, [kind(cluster, seed) for kind in OPERATORS], members=2)
+        operators = [kind(cluster, seed) for kind in OPERATORS]
+        self.workload = (CompactingWorkload(cluster, seed, WRITERS, operators, members=2) if compacts
+                         else Workload(cluster, WRITERS, operators, members=2))
 
     def say(self, text):
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
@@ -114,6 +116,8 @@ def parse():
                         default=os.environ.get("SEED", random.SystemRandom().randrange(2**32)),
                         help="repeats the faults of a run (SEED, or a random one)")
     parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}")
+    parser.add_argument("--compaction", action="store_true",
+                        help="add a compacted topic that is cleaned all the time")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
@@ -148,10 +152,11 @@ def main():
         print(f"chaos: no wrong clocks: {reason}")
         arguments.kinds = [kind for kind in arguments.kinds if kind != "clock"]
     command = f"scripts/chaos --minutes {arguments.minutes:g} --seed {arguments.seed}" + (
-        f" --faults {arguments.faults}" if arguments.faults else "")
+        f" --faults {arguments.faults}" if arguments.faults else "") + (
+        " --compaction" if arguments.compaction else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)
-    run = Run(cluster, arguments.seed)
+    run = Run(cluster, arguments.seed, arguments.compaction)
     try:
         try:
             run.start()

@@ -16,6 +16,7 @@ import changes  # noqa: E402
 import checker  # noqa: E402
 import clocks  # noqa: E402
 import faults  # noqa: E402
+import tables  # noqa: E402
 from load import value  # noqa: E402
 from offsets import Offsets  # noqa: E402
 from report import Timeline  # noqa: E402
@@ -218,3 +219,57 @@ def test_a_size_limit_that_is_not_in_effect():
     assert list(changes.check_limit("t", 20, {(0, 30): True, (1, 10): False})) == [
         "t-0 accepts a record of 30 bytes, and max.message.bytes is 20",
         "t-1 refuses a record of 10 bytes, and max.message.bytes is 20"]
+
+
+# A key that is overwritten, one that is deleted, and a write with an unknown outcome.
+WRITES = [tables.Write(b"w%d" % number, key, data) for number, (key, data) in enumerate(
+    [(b"a", b"1"), (b"b", b"1"), (b"a", b"2"), (b"b", None), (b"a", b"3")])]
+
+
+def history():
+    """The writes, of which all but the last are acknowledged at the offsets of their numbers."""
+    history = tables.History("t-0")
+    for offset, write in enumerate(WRITES):
+        history.send(write)
+        if write != WRITES[-1]:
+            assert not history.acknowledge(write, offset)
+    return history
+
+
+def kept(*offsets):
+    return [(offset, WRITES[offset]) for offset in offsets]
+
+
+@pytest.mark.parametrize("offsets", [(0, 1, 2, 3, 4), (0, 1, 2, 3), (2, 3), (2,), (4,)])
+def test_compaction_may_remove_superseded_records_and_tombstones(offsets):
+    assert not history().check(kept(*offsets), None)
+
+
+@pytest.mark.parametrize("records, said", [
+    (kept(1, 2), "the key b'b' is back with b'w1'"),
+    (kept(3), "the key b'a' has lost its value b'w2'"),
+    (kept(0, 3), "the key b'a' has b'w0' in place of b'w2'"),
+    ([(2, WRITES[2]._replace(value=b"x"))], "nobody has written"),
+    ([(2, WRITES[4])], "and had b'w2'"),
+    ([(7, WRITES[2])], "was at offset 2"),
+    ([(4, WRITES[4]), (5, WRITES[4])], "doubled or out of order"),
+])
+def test_records_and_tables_that_compaction_must_not_leave(records, said):
+    for end in (None, 8):
+        violation, = history().check(records, end)
+        assert said in violation
+
+
+def test_an_early_or_slow_read_may_have_a_deleted_value():
+    assert not history().check(kept(1, 2), 3)
+    assert not history().check(kept(1, 2), 4, is_slow=True)
+    assert history().check(kept(0, 3), 4, is_slow=True)
+
+
+def test_replicas_that_differ_or_are_not_cleaned():
+    assert not list(tables.check_agreement("t-0", {"p": kept(0, 1, 2, 3), "q": kept(2)}))
+    assert list(tables.check_agreement("t-0", {"p": kept(2), "q": kept(4)})) == [
+        "t-0: p and q differ in 1 keys, such as [b'a']"]
+    assert not list(tables.check_cleaned("t-0", kept(2)))
+    assert list(tables.check_cleaned("t-0", kept(0, 2, 3))) == [
+        "t-0: 2 of 3 records are superseded or tombstones"]
