@@ -54,6 +54,15 @@ final class CompactionLedger {
         return end ?? start
     }
 
+    /// Whether a record of a compacted topic is a tombstone or superseded.
+    func mayRemove(_ offset: Offset, of group: GroupID) -> Bool {
+        guard ends[group.topic] != nil, let log = logs[group], let record = log[offset]?.record
+        else {
+            return false
+        }
+        return record.value == nil || log.contains { $0 > offset && $1.record.key == record.key }
+    }
+
     /// Checks that a replica lacks only records that compaction may remove, and returns their serial
     /// numbers.
     ///

@@ -196,7 +196,7 @@ struct Convergence {
                         == (placement.replicas.count > 1
                             ? .always : SyncPolicy(settings.durability)),
                 "the log of \(replica.name) has other settings than its topic")
-            guard log.compaction != nil else { continue }
+            guard log.compaction != nil, world.plan.compaction?.isSlow == false else { continue }
             try expect(
                 replica.log.cleanOffset == replica.log.highWatermark && !replica.log.awaitsHorizon
                     || log.compaction?.lagMax == .max,

@@ -31,6 +31,7 @@ final class RecordLedger {
     /// The limit of the constant clock errors; a jump is large enough to suspend retention.
     private let skewMax: Int64
     private let timeline: Timeline
+    private let compactions: CompactionLedger
     /// The records of each partition that should still be there, ascending.
     private var entries: [GroupID: [Entry]] = [:]
     private var periods: [TopicID: [Period]] = [:]
@@ -38,7 +39,8 @@ final class RecordLedger {
     private var damaged: Set<GroupID> = []
     private var producerIDs: Set<Int64> = []
 
-    init(_ timeline: Timeline, skewMax: Int64) {
+    init(_ timeline: Timeline, skewMax: Int64, compactions: CompactionLedger) {
+        self.compactions = compactions
         self.timeline = timeline
         self.skewMax = skewMax
     }
@@ -109,6 +111,8 @@ final class RecordLedger {
     func checkStart(of replica: Replica) {
         let (group, start) = (replica.group, replica.log.logStartOffset)
         for entry in entries[group]?.prefix(while: { $0.offset < start }) ?? [] {
+            // A segment expires by the records that compaction has left in it.
+            if compactions.mayRemove(entry.offset, of: group) { continue }
             let age = timeline.now - entry.time + skewMax
             let isExpired = periods[group.topic]?.contains { period in
                 period.end >= entry.time && (period.bytes >= 0 || (0...age).contains(period.age))

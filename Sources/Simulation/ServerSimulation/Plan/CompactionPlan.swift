@@ -22,6 +22,9 @@ struct CompactionPlan {
         tombstonePercent = random.pick([10, 40])
     }
 
+    /// Whether a backlog takes so many passes that it may outlast a run.
+    var isSlow: Bool { cleaner.limits.memory < 1000 }
+
     /// Draws the settings of a new topic.
     func settings(_ random: inout SplitMix64) -> [TopicOverride] {
         [

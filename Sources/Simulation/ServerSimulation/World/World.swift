@@ -39,8 +39,8 @@ final class World {
         for machine in machines { Self.configure(machine, plan, &random) }
         network = PeerNetwork(machines, timeline, latency: plan.latency, random: random.fork())
         settings = SettingsLedger(timeline)
-        records = RecordLedger(timeline, skewMax: plan.skewMax)
         compactions = CompactionLedger(timeline)
+        records = RecordLedger(timeline, skewMax: plan.skewMax, compactions: compactions)
         offsets = OffsetLedger(timeline)
         replicas = ReplicaLedger(timeline)
         history = MetadataHistory(timeline)

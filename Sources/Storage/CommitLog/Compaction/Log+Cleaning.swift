@@ -19,8 +19,8 @@ extension Log {
         case following
         /// Enough is dirty, in millionths of the cleanable bytes.
         case dirty(share: Int)
-        /// A dirty segment has reached ``CompactionSettings/lagMax``.
-        case overdue
+        /// A dirty segment has exceeded ``CompactionSettings/lagMax`` by these milliseconds.
+        case overdue(by: UInt64)
     }
 
     /// The state of a pass after a step.
@@ -163,8 +163,11 @@ extension Log {
     ) -> CleaningNeed? {
         guard let first = (0..<count).first(where: { header(after: $0).baseOffset > cleanOffset })
         else { return nil }
-        let age = now.milliseconds(since: closed[first].header.created)
-        if compaction.lagMax < .max, age >= compaction.lagMax { return .overdue }
+        // A time far in the future comes from a wrong clock, and must not postpone the pass.
+        let (age, lag) = (
+            now.milliseconds(since: closed[first].header.created).magnitude, compaction.lagMax
+        )
+        if lag < .max, age >= lag { return .overdue(by: age - lag.magnitude) }
         let share =
             Double(dirtySize(of: count)) / Double(closed[..<count].reduce(0) { $0 + $1.size })
         return share >= compaction.dirtyRatioMin ? .dirty(share: Int(share * 1e6)) : nil

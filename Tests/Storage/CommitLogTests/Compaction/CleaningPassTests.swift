@@ -114,11 +114,11 @@ struct CleaningPassTests {
         #expect(try harness.clean() == 0)
         harness.log.settings.compaction?.lagMax = 5000
         harness.now = Timestamp(milliseconds: 1_005_000)
-        #expect(harness.log.cleaningNeed(now: harness.now) == .overdue)
+        #expect(harness.log.cleaningNeed(now: harness.now) == .overdue(by: 0))
         harness.log.settings.compaction?.lagMin = 5000
         #expect(harness.log.cleaningNeed(now: harness.now) == nil)
         harness.now = Timestamp(milliseconds: 1_005_030)
-        #expect(harness.log.cleaningNeed(now: harness.now) == .overdue)
+        #expect(harness.log.cleaningNeed(now: harness.now) == .overdue(by: 30))
         harness.log.settings.compaction = nil
         #expect(harness.log.cleaningNeed(now: harness.now) == nil)
     }
