@@ -21,6 +21,9 @@ struct BatchFilter {
     /// The first tombstone that was kept.
     private(set) var firstTombstone: Offset?
 
+    /// The largest batch that a message to another replica holds.
+    private static let sizeMax = 64 << 20
+
     /// The records that remain of a batch.
     private struct Survivors {
         var count: Int32 = 0
@@ -52,6 +55,10 @@ struct BatchFilter {
                 unsafe bytes.append(contentsOf: section)
             } else {
                 try unsafe Self.append(kept, of: records, header, to: &bytes)
+            }
+            // The producer may have compressed better. Kept whole, the batch would outlive tombstones.
+            guard bytes.count <= Self.sizeMax else {
+                throw .tooLarge(size: bytes.count, limit: Self.sizeMax)
             }
             Self.seal(&bytes, with: kept, header, dropsProducer: isOrphan)
             return .replaced(bytes)
