@@ -9,14 +9,18 @@ internal import Replication
 ///
 /// The group's leader says so: a majority of the voters is in sync without this server. The files are set
 /// aside only after the leader has also noticed the stop, so that two replicas that fail together do not
-/// count on each other.
+/// count on each other. Those that still run take turns to stop, by the numbers of their servers.
 final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a replica that is not reported again counts as sound.
     private static let reportAge: Int64 = 3000
+    /// Milliseconds in which a leader notices that a replica has stopped.
+    private static let turn: Int64 = 4000
 
-    /// The latest report of each replica; each shard reports its own.
-    private var unsound: [GroupID: (isStopped: Bool, time: Int64)] = [:]
+    /// The latest report of each replica, and the time of the first; each shard reports its own.
+    private var unsound: [GroupID: (isStopped: Bool, time: Int64, since: Int64)] = [:]
+    /// The groups whose replicas on each server have failures, and when the server was asked.
+    private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
     /// The servers whose report is awaited.
     private var asked: Set<UInt32> = []
 
@@ -26,7 +30,9 @@ final class RebuildGate {
     func submit(_ replicas: [UnsoundReplica]) {
         let now = context.now.milliseconds
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
-        for replica in replicas { unsound[replica.group] = (replica.isStopped, now) }
+        for replica in replicas {
+            unsound[replica.group] = (replica.isStopped, now, unsound[replica.group]?.since ?? now)
+        }
         let servers = replicas.flatMap { replica -> [UInt32] in
             let servers =
                 context.state.placement(of: replica.group)?.replicas.map(\.server)
@@ -38,7 +44,12 @@ final class RebuildGate {
             asked.insert(server)
             context.call(server, ReportCall()) { [self] result in
                 asked.remove(server)
-                if case .success(let response) = result { decide(by: response.report, of: server) }
+                guard case .success(let response) = result else { return }
+                let groups = response.report.failures.map {
+                    GroupID(topic: $0.topic, partition: Int($0.partition))
+                }
+                failures[server] = (Set(groups), now)
+                decide(by: response.report, of: server)
             }
         }
     }
@@ -48,12 +59,14 @@ final class RebuildGate {
         var (stopping, rebuilding): ([GroupID], [GroupID]) = ([], [])
         for leadership in report.leaderships {
             let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
-            guard let isStopped = unsound[group]?.isStopped else { continue }
+            guard let (isStopped, _, since) = unsound[group] else { continue }
             let voters = leadership.followers.filter(\.isVoter)
             let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
             guard 2 * others > voters.count + 1 else { continue }
             if !isStopped {
-                stopping.append(group)
+                let needed = voters.filter(\.isInSync).map(\.server) + [leader]
+                let wait = pause(of: group, since: since, relyingOn: needed.filter { $0 != own })
+                if context.now.milliseconds - since >= wait { stopping.append(group) }
             } else if leader != own,
                 !leadership.followers.contains(where: { $0.server == own && $0.isInSync })
             {
@@ -62,5 +75,16 @@ final class RebuildGate {
         }
         if !stopping.isEmpty { context.command(.stop(stopping)) }
         if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
+    }
+
+    /// The time for which a replica keeps running, since the others may be about to stop too.
+    ///
+    /// Each is reported before it asks, so of two that are damaged together at least one sees the other.
+    private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {
+        let rivals = servers.filter { server in
+            guard let known = failures[server], known.time >= since else { return true }
+            return known.groups.contains(group)
+        }
+        return rivals.isEmpty ? 0 : Self.turn * Int64(1 + rivals.count { $0 < context.own })
     }
 }
