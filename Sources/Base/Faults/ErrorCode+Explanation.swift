@@ -79,9 +79,9 @@ extension ErrorCode {
             )
         case .invalidBatch:
             (
-                "A batch does not follow the RecordBatch v2 format.",
-                "The program that encoded it has a fault, or it is not a batch.",
-                "Correct the encoder; the message says which field is wrong."
+                "A batch does not follow the RecordBatch v2 format, or lacks a key.",
+                "The program that encoded it has a fault, or the topic is compacted.",
+                "Correct what the message names. A compacted topic needs a key in each record."
             )
         case .corruptBatch:
             (

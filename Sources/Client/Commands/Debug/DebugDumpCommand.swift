@@ -64,7 +64,10 @@ struct DebugDumpCommand: Verb {
     private static func note(_ batch: BatchHeader) -> String {
         let codec = batch.attributes.codec.map { "\($0)" } ?? "unknown"
         let time = batch.attributes.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp
+        let isThinned = batch.recordCount <= batch.lastOffsetDelta
         return "\(time.text), compression \(codec)"
+            + (isThinned
+                ? ", compacted to \(HumanText.noun(Int(batch.recordCount), "record"))" : "")
     }
 
     private static func row(

@@ -284,7 +284,6 @@ struct LogRecovery {
                     "the first segments are missing")
             }
         }
-        report.damages += survey.damageAfterCleaned
         for (number, store) in stores.enumerated()
         where store.headerIsRebuilt && !isBelowStart(number) {
             let isVouchedFor = startPosition > UInt64(StoreHeader.size) && number == startSegment
@@ -311,6 +310,8 @@ struct LogRecovery {
                         baseOffset: store.header.baseOffset, baseIndex: store.header.baseIndex),
                     end: end, wasScanned: false))
         }
+        let known = report.damages.map(\.offsets)
+        report.damages += survey.damageAfterCleaned.filter { !known.contains($0.offsets) }
     }
 
     /// Whether all of a segment lies below the log start offset, so that it will be removed.
