@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real Kafka applications on three servers. `.ci/soak applications` runs these tests.
+
+CORDWOOD_BIN names the server; the default is the debug build. KAFKA_CLASSPATH names the jars of
+Kafka's client and of Kafka Connect with its file connectors; the default is a pinned download.
+"""
+
+import os
+import pathlib
+import shutil
+import sys
+from collections.abc import Iterator
+
+import pytest
+
+sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "Interop"))
+
+from cluster import Cluster  # noqa: E402
+from installation import ROOT, java_command  # noqa: E402
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # kafka-python reads its schemas with deprecated functions.
+    config.addinivalue_line("filterwarnings", "ignore:(read|open)_text is deprecated")
+
+
+@pytest.fixture
+def directory(tmp_path: pathlib.Path) -> Iterator[pathlib.Path]:
+    yield tmp_path
+    shutil.rmtree(tmp_path)
+
+
+@pytest.fixture
+def cluster(directory: pathlib.Path) -> Iterator[Cluster]:
+    binary = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
+    assert binary.exists(), f"{binary} is missing: swift build --product cordwood"
+    cluster = Cluster(binary, directory)
+    for server in cluster.servers.values():
+        server.settings["compaction.interval"] = "100ms"
+    # Otherwise librdkafka reports each attempt to reach a killed server.
+    cluster.client["log_level"] = 0
+    try:
+        yield cluster.start()
+    finally:
+        cluster.kill()
+        # pytest shows this output if the test has failed.
+        for log in sorted(directory.glob("server-*/*.log")):
+            print(f"--- {log.relative_to(directory)}\n{log.read_text(errors='replace')[-2000:]}")
+
+
+@pytest.fixture
+def java(directory: pathlib.Path) -> list[str]:
+    """The command that starts a JVM with Kafka's jars and keeps its files in the directory."""
+    return [*java_command(), f"-Djava.io.tmpdir={directory}", "-XX:-UsePerfData"]
