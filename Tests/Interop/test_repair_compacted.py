@@ -35,7 +35,7 @@ def test_two_followers_that_find_damage_in_the_same_pass_take_turns(binary, tmp_
 
         rebuilt = b'cordwood_repairs_total{kind="rebuild"} 1'
         for server in followers:
-            eventually(lambda server=server: rebuilt in scrape(server.admin)[1], SECONDS, "a rebuild")
+            eventually(lambda server=server: rebuilt in scrape(server.admin)[1], SECONDS)
         eventually(lambda: status(followers[0])["healthy"], SECONDS, "that the cluster is healthy")
         await_content(followers[0], topic, ["a=2", "b=2"])
     finally:
