@@ -67,6 +67,10 @@ struct TopicSettingDefinitionTests {
             case .size(let range), .duration(let range), .count(let range, _), .number(let range):
                 values += ["\(range.lowerBound)", "\(range.upperBound)"]
             case .words(let words): values += words
+            case .ratio: values += ["0.0", "1.0"]
+            case .list(let words):
+                values += words + ["", words.joined(separator: ",")]
+                values.append(words.reversed().joined(separator: ","))
             case .text, .replicas, .durability, .fixed: break
             }
             for value in values {
@@ -97,7 +101,8 @@ struct TopicSettingDefinitionTests {
         "needs a feature level only for the values that earlier releases refuse",
         arguments: [
             ("segment.ms", "1s", "500"), ("preallocate", "False", "true"),
-            ("flush.ms", "9.223372036854776e+18", "1000"),
+            ("flush.ms", "9.223372036854776e+18", "1000"), ("cleanup.policy", "Delete", "compact"),
+            ("min.cleanable.dirty.ratio", "0.50", "0.01"),
             ("follower.replication.throttled.replicas", "", "*"),
         ])
     func levelOfValue(_ name: String, _ earlier: String, _ later: String) throws {
