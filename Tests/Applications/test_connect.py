@@ -64,10 +64,9 @@ def source(path, topic, batch=1000):
 
 
 def is_cleaned(cluster, topic):
-    """Whether records were removed, and neither a tombstone nor a replaced value is left."""
+    """Whether records were removed, and no replaced value is left."""
     left = read(cluster, topic)
-    return (len({record.key for record in left}) == len(left) < written(cluster, topic)
-            and all(record.value is not None for record in left))
+    return len({record.key for record in left}) == len(left) < written(cluster, topic)
 
 
 def test_a_worker_resumes_from_cleaned_topics(java, cluster, directory):

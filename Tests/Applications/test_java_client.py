@@ -28,17 +28,17 @@ def client(java, cluster, command, topics, *arguments):
     return [line.split() for line in result.stdout.splitlines()]
 
 
-def test_the_consumer_reaches_the_end_over_thinned_batches_and_a_removed_tail(java, cluster):
+def test_the_consumer_reaches_the_end_over_thinned_and_removed_batches(java, cluster):
     create(cluster, CODECS)
     long = "x" * 200
     offsets = client(java, cluster, "write", CODECS,
                      f"a=1,b={long},c=1,d={long}", "e=1", "a=2,e=2", "c=,e=")
     assert offsets == [[str(offset) for offset in range(9)]] * len(CODECS)
-    eventually(lambda: all(len(read(cluster, topic)) == 3 for topic in CODECS), SECONDS,
-               "that three records are left")
+    eventually(lambda: all(len(read(cluster, topic)) == 4 for topic in CODECS), SECONDS,
+               "that four records are left")
 
-    left = [f"1:b={long}", f"3:d={long}", "5:a=2", "end:9"]
-    # From the start, from a hole in a batch, from a removed batch, and from the removed tail.
+    left = [f"1:b={long}", f"3:d={long}", "5:a=2", "8:e=", "end:9"]
+    # From the start, from a hole in a batch, from a removed batch, and from before the last record.
     assert client(java, cluster, "read", CODECS, "0", "2", "4", "6", "8") == [
         left, left[1:], left[2:], left[3:], left[3:]] * len(CODECS)
 

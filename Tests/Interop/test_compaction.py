@@ -66,17 +66,18 @@ def refusal(call):
 
 
 @pytest.mark.parametrize("codec", CODECS)
-def test_every_client_reaches_the_end_over_thinned_batches_and_a_removed_tail(server, codec):
+def test_every_client_reaches_the_end_over_thinned_and_removed_batches(server, codec):
     topic = create(server, f"thinned-{codec}")
     long = "x" * 200  # Producers do not compress what would not shrink.
     for batch in (["a=1", f"b={long}", "c=1", f"d={long}"], ["e=1"], ["a=2", "e=2"], ["c=", "e="]):
         Confluent().write(server, topic, records(*batch), codec, **{"enable.idempotence": True})
-    expected = [f"b={long}", f"d={long}", "a=2"]
+    # The last record stays, although it is a tombstone.
+    expected = [f"b={long}", f"d={long}", "a=2", "e="]
     await_content(server, topic, expected)
     for client in (Confluent(), KafkaPython(), Aiokafka(), Kcat()):
         assert texts(client.read(server, topic)) == expected, client.name
-        assert texts(client.read(server, topic, start=4)) == ["a=2"], client.name
-    assert server.command("consume", topic, "-f", "%o ") == "1 3 5 "
+        assert texts(client.read(server, topic, start=4)) == ["a=2", "e="], client.name
+    assert server.command("consume", topic, "-f", "%o ") == "1 3 5 8 "
     assert partition(server, topic)["cleaned"] == 9
 
 

@@ -7,7 +7,8 @@ package import Records
 //
 // Invariants:
 // - cleaned stores come before all others, and their entries are committed and durable;
-// - a tombstone is purged only below a horizon, and below the clean offset of an earlier pass.
+// - a tombstone is purged only below a horizon, and below the clean offset of an earlier pass;
+// - the last committed record is never removed.
 extension Log {
     /// The reason for a pass; a greater one is more urgent.
     package enum CleaningNeed: Sendable, Comparable {
@@ -128,7 +129,9 @@ extension Log {
 
     private var purgeOffset: Offset {
         let retention = settings.compaction?.tombstoneRetention ?? .max
-        return min(cleaning.horizons.latest(ofAge: retention), cleaning.cleanOffset)
+        // The last record stays: Faust waits for it, and consumers would show a lag behind it.
+        let last = max(.zero, highWatermark.advanced(by: -1))
+        return min(cleaning.horizons.latest(ofAge: retention), cleaning.cleanOffset, last)
     }
 
     private func nextPass(now: Timestamp) -> (need: CleaningNeed, end: Offset)? {
