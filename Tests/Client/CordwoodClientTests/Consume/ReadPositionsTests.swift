@@ -24,7 +24,7 @@ struct ReadPositionsTests {
     func currentEnd() throws {
         var positions = ReadPositions([found(0, 0, end: 2)], to: .current)
         for (offset, end, texts) in [(0, 4, ["a", "b"]), (2, 4, ["c", "d"]), (4, 6, [])] {
-            var next = message(0, texts.isEmpty ? ["e"] : texts, at: Offset(offset))
+            var next = message(0, texts.isEmpty ? ["e"] : texts, at: Offset(Int64(offset)))
             next.highWatermark = Int64(end)
             #expect(try positions.receive(next, topic: "t").flatMap(\.records).map(\.text) == texts)
             #expect(positions.isAtEnd == (offset > 0))
