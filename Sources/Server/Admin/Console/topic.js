@@ -50,7 +50,7 @@ function pieces(segments) {
       end_offset: run.at(-1).end_offset,
       last_time_ms: run.at(-1).last_time_ms,
       joined: run.length,
-      cleaned: run.every((segment) => segment.cleaned),
+      cleaned: run.at(-1).cleaned,
       size_bytes: run.reduce((sum, segment) => sum + segment.size_bytes, 0),
     });
   }
@@ -107,8 +107,8 @@ class Segments {
       const soon =
         segment.removal_time_ms !== undefined && segment.removal_time_ms - Date.now() < 86_400_000 ||
         segment.bytes_until_removal === 0;
-      const tone = isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept";
-      mark(button, "class", segment.cleaned ? `${tone} cleaned` : tone);
+      const kept = segment.cleaned ? "cleaned" : "kept";
+      mark(button, "class", isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : kept);
       say(
         button.firstChild,
         segment.removal_time_ms === undefined ? "" : rough(Math.max(0, segment.removal_time_ms - Date.now())),
@@ -184,13 +184,8 @@ function partitions(view, name, signal) {
   });
   const legend = h(
     "p.legend",
-    [
-      ["open", "being written"],
-      ["kept", "stays"],
-      ["later", "goes later"],
-      ["soon", "goes within a day"],
-      ["kept cleaned", "compacted"],
-    ].map(([tone, words]) => h("span", { class: tone }, words)),
+    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"],
+      ["cleaned", "compacted"]].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
 

@@ -659,7 +659,7 @@ export class Division {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""47d0c1ea25e149cf""#,
+            etag: #""95641ab3f2021fc2""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -885,7 +885,7 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 .legend .open::before { background: var(--in); }
 .legend .soon::before { background: var(--most-pale); }
 .legend .kept::before { background: var(--out-pale); }
-.segments .cleaned, .legend .cleaned::before { background-image: repeating-linear-gradient(120deg, transparent 0 4px, var(--ground) 4px 5px); }
+.segments .cleaned, .legend .cleaned::before { background: var(--soft); }
 
 /* Records */
 
@@ -3358,7 +3358,7 @@ export function servers(view, { signal, query }) {
 """#),
         ConsoleFile(
             path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""0a333bc39faf1ef7""#,
+            etag: #""21b5948c7189e18e""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // One topic: what its partitions hold and when that goes, its records, its settings.
@@ -3412,7 +3412,7 @@ function pieces(segments) {
       end_offset: run.at(-1).end_offset,
       last_time_ms: run.at(-1).last_time_ms,
       joined: run.length,
-      cleaned: run.every((segment) => segment.cleaned),
+      cleaned: run.at(-1).cleaned,
       size_bytes: run.reduce((sum, segment) => sum + segment.size_bytes, 0),
     });
   }
@@ -3469,8 +3469,8 @@ class Segments {
       const soon =
         segment.removal_time_ms !== undefined && segment.removal_time_ms - Date.now() < 86_400_000 ||
         segment.bytes_until_removal === 0;
-      const tone = isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : "kept";
-      mark(button, "class", segment.cleaned ? `${tone} cleaned` : tone);
+      const kept = segment.cleaned ? "cleaned" : "kept";
+      mark(button, "class", isLast ? "open" : soon ? "soon" : removal(segment) ? "later" : kept);
       say(
         button.firstChild,
         segment.removal_time_ms === undefined ? "" : rough(Math.max(0, segment.removal_time_ms - Date.now())),
@@ -3546,13 +3546,8 @@ function partitions(view, name, signal) {
   });
   const legend = h(
     "p.legend",
-    [
-      ["open", "being written"],
-      ["kept", "stays"],
-      ["later", "goes later"],
-      ["soon", "goes within a day"],
-      ["kept cleaned", "compacted"],
-    ].map(([tone, words]) => h("span", { class: tone }, words)),
+    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"],
+      ["cleaned", "compacted"]].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
 
@@ -3875,15 +3870,20 @@ export function topics(view, { signal, query }) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""241fdcec92d86792""#,
+            etag: #""94c4cd6c8e5e93e5""#,
             content: #"""
 export const DESCRIPTIONS = {
+"cleanup.policy": "How records are removed. delete: by retention.ms and retention.bytes. compact: once a later record has the same key, so every record needs one. Values other than the default need feature level 5.",
 "compression.type": "Compression codec of stored batches. The value producer keeps the producer's codec; any other makes the server recompress batches, which costs CPU time.",
+"delete.retention.ms": "How long a tombstone stays after all replicas have been compacted past it. Values other than the default need feature level 5.",
 "durability": "When a record is acknowledged. fsync: once it is on disk, so it survives a power loss. interval: at once, and it is synced within that time. os: at once, and the operating system decides when to write it.",
 "flush.messages": "The number of records after which a partition is synced at the latest. Any value but the default makes the topic's durability fsync. Values other than the default need feature level 5.",
 "flush.ms": "The time after which a record is synced at the latest. A durability that would sync later becomes this interval, or fsync with 0. Values other than the default need feature level 5.",
+"max.compaction.lag.ms": "Age of a segment at which it is closed and compacted, whatever the dirty ratio. Values other than the default need feature level 5.",
 "max.message.bytes": "The largest record, or batch of records, that the topic accepts.",
 "message.timestamp.type": "The source of record timestamps: the producer with CreateTime, the server with LogAppendTime.",
+"min.cleanable.dirty.ratio": "The share of a partition's closed segments that must be new before it is compacted. Values other than the default need feature level 5.",
+"min.compaction.lag.ms": "Age below which a record is not compacted. Values other than the default need feature level 5.",
 "min.insync.replicas": "The fewest replicas that an acknowledged record must be on. It is always on a majority, which Kafka's clients read as the value. A larger value is refused.",
 "replicas": "The number of replicas of each partition. With auto it is three from three servers on, otherwise one.",
 "retention.bytes": "Size of a partition beyond which its oldest segments are deleted; -1 for no limit.",
@@ -3906,14 +3906,9 @@ export const DESCRIPTIONS = {
 "remote.log.delete.on.disable": "No effect. All records are on the server's own disk. Values other than the default need feature level 5.",
 "segment.index.bytes": "No effect. The server chooses the density and the size of its indexes. Values other than the default need feature level 5.",
 "segment.jitter.ms": "No effect. Segments begin at segment.ms, without jitter. Values other than the default need feature level 5.",
-"cleanup.policy": "Fixed: compaction is not supported yet.",
-"delete.retention.ms": "Fixed: compaction is not supported yet.",
-"max.compaction.lag.ms": "Fixed: compaction is not supported yet.",
 "message.timestamp.after.max.ms": "Fixed: records with any timestamp are accepted.",
 "message.timestamp.before.max.ms": "Fixed: records with any timestamp are accepted.",
 "message.timestamp.difference.max.ms": "Fixed: records with any timestamp are accepted.",
-"min.cleanable.dirty.ratio": "Fixed: compaction is not supported yet.",
-"min.compaction.lag.ms": "Fixed: compaction is not supported yet.",
 "remote.storage.enable": "Fixed: all records are on the server's own disk.",
 "unclean.leader.election.enable": "Fixed: a majority of the replicas has every acknowledged record."
 };
