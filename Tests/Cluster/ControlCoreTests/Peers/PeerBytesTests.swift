@@ -76,12 +76,17 @@ struct PeerBytesTests {
             01 0000000000000005 00 0000000000000006 0000000000000007 00 0000
             00000000 00000000 00000000 00000001 00000002 00 00000000 00000000 00000000 0000
             """
-        // Earlier releases ignore the shared settings and the refused copies at the end.
-        let golden = GoldenPayload(earlier + "0000 00000000")
+        // Earlier releases ignore the shared settings, the refused copies and the state of compaction.
+        let golden = GoldenPayload(earlier + "0000 00000000 00000000 00000000")
         #expect(ReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
             #expect(ReportCall.Response(decoding: bytes)?.report == report)
         }
+        var troubled = report
+        let topic = TopicID(high: 1, low: 2)
+        troubled.cleaningFailures = [.init(topic: topic, partition: 3, reason: "full")]
+        troubled.delayedPurges = [.init(topic: topic, partition: 4, servers: [5, 6])]
+        #expect(ServerReport(troubled.encoded) == troubled)
         for bytes in golden.truncations + golden.corruptions {
             guard let encoded = ReportCall.Response(decoding: bytes)?.encoded else { continue }
             #expect(ReportCall.Response(decoding: encoded)?.encoded == encoded)
