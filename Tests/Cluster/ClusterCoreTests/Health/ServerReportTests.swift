@@ -28,9 +28,10 @@ struct ServerReportTests {
         0000
         0000
         00000000
+        00000000 00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [4, 6, 8, 16, 21, 27, 28, 36]
+    private static let laterCounts = [4, 8, 12, 14, 16, 24, 29, 35, 36, 44]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -63,15 +64,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(16))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(24))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(21))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(29))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(27))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(35))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
-        earlier.oldCopies = []
         #expect(ServerReport(Array(report.encoded.dropLast(36))) == earlier)
+        earlier.oldCopies = []
+        #expect(ServerReport(Array(report.encoded.dropLast(44))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -81,11 +82,11 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(4).suffix(16)
+            report.encoded.dropLast(12).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(12))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(20))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(20))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(28))) == self.report)
     }
 
     @Test("shortens texts that are longer than a report allows")
