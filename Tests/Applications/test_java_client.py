@@ -37,7 +37,7 @@ def test_the_consumer_reaches_the_end_over_thinned_and_removed_batches(java, clu
     eventually(lambda: all(len(read(cluster, topic)) == 4 for topic in CODECS), SECONDS,
                "that four records are left")
 
-    left = [f"1:b={long}", f"3:d={long}", "5:a=2", "8:e=", "end:9"]
+    left = [f"1:b={long}", f"3:d={long}", "5:a=2", "8:e=null", "end:9"]
     # From the start, from a hole in a batch, from a removed batch, and from before the last record.
     assert client(java, cluster, "read", CODECS, "0", "2", "4", "6", "8") == [
         left, left[1:], left[2:], left[3:], left[3:]] * len(CODECS)
