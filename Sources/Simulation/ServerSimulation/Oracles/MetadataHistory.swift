@@ -19,6 +19,9 @@ final class MetadataHistory {
     /// Gets each event with the states before and after it; no event if committed ones were lost.
     var observer: (ClusterEvent?, ClusterState, ClusterState) -> Void = { _, _, _ in }
 
+    /// The deleted topics as they last were; one comes back if its deletion is lost.
+    private(set) var deletedTopics: [ClusterState.Topic] = []
+
     private let timeline: Timeline
     private var replay = ClusterReplay(growthMin: .max)
     /// The records, by offset.
@@ -69,6 +72,7 @@ final class MetadataHistory {
             return timeline.mark(.metadataSnapshot)
         }
         timeline.trace("event \(offset): \(applied.event) -> \(applied.outcome)")
+        deletedTopics += before.topics.filter { state.topic(id: $0.id) == nil }
         if !applied.outcome.isRefused { observer(applied.event, before, state) }
     }
 
@@ -80,6 +84,7 @@ final class MetadataHistory {
         for (offset, entry) in entries.enumerated() {
             _ = try replay.apply(key: entry.key, value: entry.value, at: Int64(offset))
         }
+        deletedTopics.removeAll { state.topic(id: $0.id) != nil }
         observer(nil, before, state)
     }
 

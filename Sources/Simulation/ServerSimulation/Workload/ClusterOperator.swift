@@ -193,6 +193,17 @@ final class ClusterOperator {
         where replica.group != .metadata && state.placement(of: replica.group) == nil {
             world.records.noteLoss(of: replica.group, from: replica.log.highWatermark)
         }
+        for topic in world.history.deletedTopics {
+            for (number, placement) in topic.placements.enumerated() {
+                let (group, voters) = (
+                    GroupID(topic: topic.id, partition: number), placement.wanted.voters
+                )
+                guard 2 * voters.count(where: lost.contains) >= voters.count,
+                    survivors.allSatisfy({ $0.shards.replica(of: group) == nil })
+                else { continue }
+                world.records.noteLoss(of: group, from: .zero)
+            }
+        }
         for machine in machines {
             machine.isLost = true
             machine.isWanted = false
