@@ -18,11 +18,10 @@ struct BatchFilter {
     let purgeOffset: Offset
     let producers: ProducerTable
     let offsets: OffsetMap
+    /// A larger batch fails the pass if it has to change.
+    let sizeMax: Int
     /// The first tombstone that was kept.
     private(set) var firstTombstone: Offset?
-
-    /// The largest batch that a message to another replica holds.
-    private static let sizeMax = 64 << 20
 
     /// The records that remain of a batch.
     private struct Survivors {
@@ -57,8 +56,8 @@ struct BatchFilter {
                 try unsafe Self.append(kept, of: records, header, to: &bytes)
             }
             // The producer may have compressed better. Kept whole, the batch would outlive tombstones.
-            guard bytes.count <= Self.sizeMax else {
-                throw .tooLarge(size: bytes.count, limit: Self.sizeMax)
+            guard bytes.count <= sizeMax else {
+                throw .tooLarge(size: bytes.count, limit: sizeMax)
             }
             Self.seal(&bytes, with: kept, header, dropsProducer: isOrphan)
             return .replaced(bytes)

@@ -12,6 +12,8 @@ package struct CleaningLimits: Sendable, Equatable {
     package var stepSize = 2 << 20
     /// The free disk space below which a pass gives up.
     package var freeMin: UInt64 = 0
+    /// The largest batch that a message to another replica holds.
+    var batchSizeMax = 64 << 20
 
     /// The default limits.
     package init() {}
@@ -96,7 +98,7 @@ package final class CleaningPass: @unchecked Sendable {
 
     /// Removes the unfinished store of a pass that is given up; blocks.
     package func discard() {
-        (writer, phase) = (nil, .choosing)
+        (writer, offsets, filter, phase) = (nil, nil, nil, .choosing)
         // The next pass or start removes it.
         try? CleanedStoreWriter.discard(in: plan.directory, on: plan.fileSystem)
     }
@@ -156,7 +158,8 @@ package final class CleaningPass: @unchecked Sendable {
     private func endMapping(at end: Offset) {
         filter = offsets.take().map {
             BatchFilter(
-                end: end, purgeOffset: plan.purgeOffset, producers: plan.producers, offsets: $0)
+                end: end, purgeOffset: plan.purgeOffset, producers: plan.producers, offsets: $0,
+                sizeMax: limits.batchSizeMax)
         }
         phase = .choosing
     }
@@ -252,6 +255,8 @@ package final class CleaningPass: @unchecked Sendable {
         if !plan.inputs.isEmpty {
             (state.cleanOffset, state.firstTombstone) = (end, filter?.firstTombstone)
         }
+        // The owner may still hold this pass when the next one allocates its table.
+        filter = nil
         try state.write(in: plan.directory, group: plan.group, on: plan.fileSystem)
         phase = .finished(state)
     }

@@ -248,6 +248,21 @@ struct CleaningPassTests {
         #expect(try harness.log.snapshot.scrub(from: cursor, bytesMax: .max).damages.isEmpty)
     }
 
+    @Test("fails at a thinned batch that is too large to replicate, and removes nothing")
+    func largeBatch() throws {
+        let harness = try CompactionHarness()
+        #expect(harness.limits.batchSizeMax == 64 << 20)
+        harness.limits.batchSizeMax = 300
+        try harness.append(["key=1", "large=" + String(repeating: "x", count: 300)])
+        try harness.append(["key=2"])
+        let error = #expect(throws: LogError.self) { try harness.clean() }
+        #expect("\(try #require(error))".contains("batch at offset 0 that cannot be cleaned"))
+        #expect(try harness.log.cleanOffset == .zero && harness.records() == harness.history)
+        harness.limits.batchSizeMax = 400
+        try harness.clean()
+        #expect(try harness.records() == harness.latest)
+    }
+
     @Test("stops at damage instead of hiding it", arguments: [true, false])
     func damage(isCut: Bool) throws {
         let harness = try CompactionHarness()
