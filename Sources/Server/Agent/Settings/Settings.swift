@@ -199,7 +199,7 @@ public struct DiskSettings: Sendable, Equatable {
 
 /// The resources of log compaction.
 public struct CompactionResources: Sendable, Equatable {
-    /// The most bytes of the table of keys.
+    /// The memory of a pass, in bytes.
     public var memoryBytes = 128 << 20
     /// Bytes that are read and written per second; 0 for no limit.
     public var bytesPerSecond = 64 << 20

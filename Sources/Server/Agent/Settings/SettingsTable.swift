@@ -202,8 +202,9 @@ enum SettingsTable {
         .size(
             "compaction.memory", \.compaction.memoryBytes, in: (64 << 10)...(64 << 30),
             about: """
-                The largest table of keys, which exists only during a pass and takes 23 bytes a key. \
-                More new keys than fit take several passes.
+                The memory of a pass. A quarter, at most 24 MiB, is left for its buffers, which need \
+                about 16 MiB. The rest is for the table of keys, which takes 23 bytes a key. More \
+                new keys than fit take several passes.
                 """),
         .size(
             "compaction.rate", \.compaction.bytesPerSecond, in: 0...(1 << 40),

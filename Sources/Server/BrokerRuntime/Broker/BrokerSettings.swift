@@ -37,7 +37,7 @@ public struct BrokerSettings: Sendable, Equatable {
     public var verifyReads: Bool = true
     /// Bytes a second that the scrubber reads of closed segments; 0 turns it off.
     public var scrubBytesPerSecond: UInt64 = 4 << 20
-    /// The most bytes of compaction's table of keys.
+    /// The memory of a pass of compaction, in bytes: its table of keys and its buffers.
     public var compactionBytes: Int = 128 << 20
     /// Bytes a second that compaction reads and writes; 0 for no limit.
     public var compactionBytesPerSecond: Int = 64 << 20
@@ -104,7 +104,8 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.queueBytesMax = queueBytesMax
         settings.verifyReads = verifyReads
         settings.scrubBytesPerSecond = scrubBytesPerSecond
-        settings.cleaner.limits.memory = compactionBytes
+        // The buffers of a pass take about 16 MiB, with the copies that the allocator keeps.
+        settings.cleaner.limits.memory = compactionBytes - min(compactionBytes / 4, 24 << 20)
         settings.cleaner.bytesPerSecond =
             compactionBytesPerSecond > 0 ? compactionBytesPerSecond : nil
         settings.cleaner.interval = max(1, compactionMilliseconds)

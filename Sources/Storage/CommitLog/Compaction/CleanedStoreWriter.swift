@@ -7,6 +7,11 @@ internal import Records
 struct CleanedStoreWriter {
     /// The bytes after which the file is synced, so that appends never wait behind a large flush.
     private static let unsyncedMax: UInt64 = 8 << 20
+    /// The address space of the buffer; only the pages in use take memory.
+    ///
+    /// glibc returns a block of this size to the system. It would keep a smaller one for each thread
+    /// that has run a step.
+    private static let bufferCapacity = 32 << 20
 
     private(set) var header: StoreHeader
     private(set) var index: IndexBuilder
@@ -27,6 +32,7 @@ struct CleanedStoreWriter {
             previous: nil, created: old.created)
         index = IndexBuilder(baseOffset: old.baseOffset, baseIndex: old.baseIndex)
         self.indexInterval = indexInterval
+        buffer.reserveCapacity(Self.bufferCapacity)
         try Self.discard(in: first.directory, on: first.fileSystem)
         file = try first.fileSystem.open(first.directory + "/" + SegmentName.cleaning, .create)
     }
