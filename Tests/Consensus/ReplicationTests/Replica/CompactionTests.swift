@@ -137,6 +137,26 @@ struct CompactionTests {
         #expect(try harness.replica(2)?.records().map(\.offset.rawValue) == [0, 1, 4, 5])
     }
 
+    @Test("replace entries of a lower term inside of a skip")
+    func lowerTermInsideOfSkip() throws {
+        let harness = NodeHarness(3)
+        harness.logSettings.compaction = CompactionSettings()
+        for number in 0..<3 {
+            try harness.start(number)
+            let log = try #require(harness.replica(number)?.log)
+            log.beginTerm(Term(1))
+            let texts = number == 2 ? ["kept=1", "stale=1", "stale=2"] : ["kept=1"]
+            _ = log.append(texts.map(makeBatch), now: .none)
+            if number != 2 { try log.appendSkip(of: 5, term: Term(2)) }
+            try log.sync()
+            harness.crash(number)
+            try harness.start(number)
+        }
+        _ = try #require(harness.elect())
+        harness.write(["next=1"])
+        for number in 0..<3 { #expect(try harness.texts(number) == ["kept=1", "next=1"]) }
+    }
+
     @Test("copy 2^33 removed offsets and 2,000 terms in a few messages")
     func longHistory() throws {
         let harness = NodeHarness(3)
@@ -146,11 +166,7 @@ struct CompactionTests {
             let log = try #require(harness.replica(number)?.log)
             for term in 1...2000 as ClosedRange<UInt64> {
                 let span = term % 400 == 0 ? Int(Int32.max) : 1000
-                let skip = LogEntry(
-                    term: Term(term), kind: .skip, baseOffset: log.nextOffset, recordCount: span,
-                    maxTimestamp: Timestamp(rawValue: Int64(span)), payloadChecksum: 0,
-                    payload: EntryBytes(copying: []))
-                try log.append(replicated: [skip], now: .none)
+                try log.appendSkip(of: span, term: Term(term))
             }
             try log.sync()
             harness.crash(number)
@@ -191,14 +207,30 @@ struct CompactionTests {
     }
 }
 
+/// A batch of one record like `key=value`; `key=` is a tombstone.
+private func makeBatch(_ text: String) -> BatchBuffer {
+    let parts = text.split(separator: "=").map { Array($0.utf8) }
+    var builder = BatchBuilder()
+    builder.append(key: parts[0], value: parts.dropFirst().first, timestamp: .none)
+    return builder.finish()
+}
+
+extension Log {
+    /// Appends a skip over entries of one record each.
+    fileprivate func appendSkip(of span: Int, term: Term) throws {
+        let skip = LogEntry(
+            term: term, kind: .skip, baseOffset: nextOffset, recordCount: span,
+            maxTimestamp: Timestamp(rawValue: Int64(span)), payloadChecksum: 0,
+            payload: EntryBytes(copying: []))
+        try append(replicated: [skip], now: .none)
+    }
+}
+
 extension NodeHarness {
-    /// Commits records like `key=value` on all replicas that can be reached; `key=` is a tombstone.
+    /// Commits records on all replicas that can be reached.
     fileprivate func write(_ records: [String]) {
         for text in records {
-            let parts = text.split(separator: "=").map { Array($0.utf8) }
-            var builder = BatchBuilder()
-            builder.append(key: parts[0], value: parts.dropFirst().first, timestamp: .none)
-            let batch = builder.finish()
+            let batch = makeBatch(text)
             turn(leader ?? 0) {
                 _ = try? $0.append([batch], bytes: batch.count, to: $0.sortedReplicas[0])
             }

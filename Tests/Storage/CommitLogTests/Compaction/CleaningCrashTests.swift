@@ -61,6 +61,24 @@ struct CleaningCrashTests {
         }
     }
 
+    @Test("survive a power cut that keeps any of the name changes of a merge")
+    func mergeIsDurableFirst() throws {
+        for seed in 0..<100 as Range<UInt64> {
+            let harness = try CompactionHarness(seed: seed)
+            for number in 0..<3 {
+                try harness.append(["only\(number)=1"])
+                try harness.seal()
+            }
+            let pass = try #require(harness.begin())
+            try harness.run(pass, passingSwaps: false)
+            try pass.step()
+            try #require(try harness.stores().count == 2, "the other inputs are removed")
+            harness.disk.crash()
+            try harness.reopen()
+            try harness.expectCorrect("seed \(seed)")
+        }
+    }
+
     @Test("stay usable if the disk fills at any point of a pass")
     func fullDisk() throws {
         var failureCount = 0

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import HostCore
+import Records
+import Replication
+import Testing
+
+@Suite("The cleaner of a host")
+struct ReplicaCleanerTests {
+    private let cluster: HostCluster
+    private var cleanOffset: Offset { cluster.replica(1).log.cleanOffset }
+
+    /// Three servers; the first one has a closed segment in which a record supersedes another.
+    init() throws {
+        var settings = TopicSettings()
+        settings.cleanupPolicy = .compact
+        cluster = try HostCluster(settings: settings)
+        var cleaning = CleanerSettings()
+        (cleaning.interval, cleaning.bytesPerSecond) = (1000, nil)
+        cluster[1].cleaner.configure(cleaning, seed: 1)
+        var builder = BatchBuilder()
+        for value: UInt8 in [1, 2] { builder.append(key: [0], value: [value], timestamp: .none) }
+        let batch = builder.finish()
+        _ = try cluster[1].node.append([batch], bytes: batch.count, to: cluster.replica(1))
+        cluster.run(seconds: 1)
+        try cluster.replica(1).log.rollIfOld(now: Timestamp(rawValue: 1 << 50))
+    }
+
+    /// Runs the first server's steps for some time; returns the passes that ask for a confirmation.
+    @discardableResult
+    private func clean(seconds: Int) -> [PlannedPass] {
+        let cleaner = cluster[1].cleaner
+        for _ in 0..<seconds {
+            while let step = cleaner.nextStep() { cleaner.end(step, step.run()) }
+            cluster.run(seconds: 1)
+        }
+        return cluster.take(from: 1) { if case .planned(let pass) = $0 { pass } else { nil } }
+    }
+
+    @Test("runs a pass only once its settings are confirmed")
+    func confirmation() throws {
+        let planned = clean(seconds: 3)
+        #expect(cleanOffset == .zero)
+        cluster[1].perform(.clean(try #require(planned.last)))
+        clean(seconds: 1)
+        #expect(cleanOffset == Offset(2))
+    }
+
+    @Test("gives up a pass if the confirmation brings another policy")
+    func changedPolicy() throws {
+        let planned = clean(seconds: 3)
+        try cluster[1].configure(HostCluster.group, TopicSettings())
+        for pass in planned { cluster[1].perform(.clean(pass)) }
+        clean(seconds: 3)
+        #expect(cleanOffset == .zero)
+    }
+
+    @Test("plans an unconfirmed pass again, and ignores the confirmation of the earlier one")
+    func lateConfirmation() throws {
+        let planned = clean(seconds: 9)
+        try #require(planned.count == 2)
+        cluster[1].perform(.clean(planned[0]))
+        clean(seconds: 1)
+        #expect(cleanOffset == .zero)
+    }
+}
