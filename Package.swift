@@ -434,7 +434,7 @@ let package = Package(
             "Cluster/ControlCoreTests",
             [
                 "TestSupport", "ControlCore", "HostCore", "ClusterCore", "Replication", "RaftCore",
-                "Records", "Faults",
+                "SimulatedDisk", "Disk", "Records", "Faults",
             ]),
         tests(
             "Cluster/HostCoreTests",

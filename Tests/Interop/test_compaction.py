@@ -2,6 +2,7 @@
 """Compacted topics keep the last record of each key, for every client and on every replica."""
 
 import json
+import subprocess
 
 import pytest
 from confluent_kafka import ElectionType, KafkaError, KafkaException, TopicPartition
@@ -9,6 +10,7 @@ from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic)
 
 from cluster import SECONDS, Cluster
+from damage import flip_bit
 from kafka_clients import CODECS, Aiokafka, Confluent, Grpc, KafkaPython, Kcat, Record
 from prometheus import scrape
 from server import Server, eventually
@@ -57,6 +59,29 @@ def elect_preferred(cluster, topic):
     admin = cluster.admin()
     admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(topic, 0)]).exception(SECONDS)
     return cluster.leader(topic)
+
+
+def metric(server, series):
+    """The value of a series of compaction; None if the server does not have it."""
+    prefix = f"cordwood_compaction_{series} "
+    lines = scrape(server.admin)[1].decode().splitlines()
+    return next((float(line[len(prefix):]) for line in lines if line.startswith(prefix)), None)
+
+
+def change(server, topic, name, value):
+    entry = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
+    resource = ConfigResource(ConfigResource.Type.TOPIC, topic, incremental_configs=[entry])
+    admin = AdminClient({"bootstrap.servers": server.kafka})
+    admin.incremental_alter_configs([resource])[resource].result(SECONDS)
+
+
+def hold_dirty_segment(server, topic):
+    """Creates a topic with a closed segment that waits for min.compaction.lag.ms."""
+    create(server, topic, {"cleanup.policy": "compact", "min.compaction.lag.ms": "3600000",
+                           "segment.ms": "100"})
+    Confluent().write(server, topic, records("a=superseded", "b=1", "a=2"))
+    return eventually(lambda: metric(server, f'dirty_bytes{{topic="{topic}",partition="0"}}'),
+                      SECONDS, "that the segment is closed")
 
 
 def refusal(call):
@@ -129,6 +154,43 @@ def test_consume_latest_prints_the_last_value_of_each_key(server):
         server.command("consume", topic, "--latest", "--memory", "200")
 
 
+def test_metrics_count_the_dirty_bytes_and_the_bytes_of_a_pass(make_server):
+    server = make_server(EAGER)
+    dirty = hold_dirty_segment(server, "metered")
+    read, written = (f'bytes_total{{direction="{name}"}}' for name in ("read", "written"))
+    assert (metric(server, read), metric(server, written)) == (0, 0)
+
+    change(server, "metered", "min.compaction.lag.ms", "0")
+    labels = '{topic="metered",partition="0"}'
+    eventually(lambda: metric(server, f"dirty_bytes{labels}") == 0, SECONDS, "the pass")
+    # The pass reads the segment twice: for its keys, and to rewrite it.
+    assert 0 < metric(server, written) < dirty < metric(server, read) <= 2 * dirty
+    assert metric(server, "failures_total") == 0
+    assert metric(server, f"horizon_age_seconds{labels}") == 0
+
+
+def test_a_damaged_record_fails_the_pass_and_raises_a_warning(make_server):
+    def messages(kind):
+        # The command's exit status changes once the server has confirmed the damage.
+        answer = subprocess.run([server.binary, "cluster", "status", "-o", "json"], timeout=SECONDS,
+                                env=server.client_environment(), capture_output=True).stdout
+        return [found["message"] for found in json.loads(answer)["problems"]
+                if found["kind"] == kind]
+
+    server = make_server(EAGER)
+    hold_dirty_segment(server, "damaged")
+    assert messages("compaction-failed") == []
+    [store] = [path for path in server.data.rglob("*.store") if b"superseded" in path.read_bytes()]
+    flip_bit(store, store.read_bytes().index(b"superseded"))
+    change(server, "damaged", "min.compaction.lag.ms", "0")
+
+    eventually(lambda: messages("replicas-failed"), SECONDS, "that the damage is confirmed")
+    [message] = messages("compaction-failed")
+    assert "cannot compact damaged-0" in message and store.name in message
+    assert metric(server, "failures_total") >= 1
+    assert not store.with_name("cleaned").exists()
+
+
 def test_compaction_needs_its_feature_level(make_server):
     server = make_server({"cluster.feature_level_max": "4"})
     assert "feature level 5" in refusal(lambda: create(server, "early")).str()
@@ -152,9 +214,12 @@ def test_a_key_stays_deleted_when_a_replica_has_missed_its_tombstone(binary, tmp
             problem["kind"] == "purge-delayed" and "server-3" in problem["message"]
             for problem in status(first)["problems"]), SECONDS, "that the status names the server")
         await_content(first, topic, ["a=", "b=2"])
+        age = 'horizon_age_seconds{topic="state",partition="0"}'
+        eventually(lambda: metric(first, age) > 0, SECONDS, "that the tombstone waits")
 
         away.start()
         await_content(first, topic, ["b=2"])
+        eventually(lambda: metric(first, age) == 0, SECONDS, "that no tombstone waits")
         first.command("cluster", "move", topic, "0", "--to", "3,1,2", "--wait", within=2 * SECONDS)
         eventually(lambda: elect_preferred(cluster, topic) == 3, SECONDS, "that the third leads")
         await_content(away, topic, ["b=2"])

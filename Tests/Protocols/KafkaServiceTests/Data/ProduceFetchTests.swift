@@ -427,6 +427,29 @@ struct ProduceFetchTests {
         }
     }
 
+    @Test("a compacted topic refuses a batch with the position of its record without a key")
+    func missingKey() async throws {
+        try await withListener { listener, broker in
+            _ = try await broker.createTopic(
+                "t", partitionCount: 1, settings: ["cleanup.policy": "compact"])
+            var builder = BatchBuilder()
+            for key: [UInt8]? in [[1], [], nil, [2]] {
+                builder.append(
+                    key: key, value: [0], timestamp: Timestamp(milliseconds: 1_700_000_000_000))
+            }
+            let buffer = builder.finish()
+            let sent = withExtendedLifetime(buffer) { Array(buffer.bytes) }
+            try await KafkaTestClient.connect(to: listener) { session in
+                let answer: ProduceResponse = try await session.ask(
+                    .produce, 9, Self.produce("t", sent))
+                let row = try Self.row(answer)
+                #expect(row.errorCode == .invalidRecord)
+                #expect(row.recordErrors.map(\.batchIndex) == [2])
+                #expect(row.recordErrors.first?.batchIndexErrorMessage?.contains("no key") == true)
+            }
+        }
+    }
+
     @Test("a full queue holds the producer back, and loses and reorders nothing")
     func fullQueue() async throws {
         try await withListener(broker: brokerSettings { $0.queueBytesMax = 4 << 10 }) {

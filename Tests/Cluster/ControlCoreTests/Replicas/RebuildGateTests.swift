@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Disk
+import Faults
+import Records
+import Replication
+import SimulatedDisk
+import Testing
+
+@testable import ControlCore
+@testable import HostCore
+
+@Suite("The gate for rebuilds")
+struct RebuildGateTests {
+    /// One of three servers, whose replica of the metadata log is unsound; server 1 leads.
+    private struct Server {
+        enum Order { case stop, rebuild }
+
+        /// The servers that report a failure of their replica.
+        var unsound: Set<UInt32>
+        /// The followers that are in sync.
+        var inSync: Set<UInt32> = [2, 3]
+        var isStopped = false
+        private let context: ControlContext
+        private let gate: RebuildGate
+
+        init(_ number: UInt32, unsound: Set<UInt32>) throws {
+            self.unsound = unsound
+            let disk = SimulatedFileSystem(modelsPowerCuts: false)
+            try disk.createDirectory("/data")
+            var identity = NodeIdentity(store: StoreID(rawValue: UInt128(number)))
+            identity.server = number
+            context = ControlContext(
+                ControlSettings(name: "s\(number)", identity: identity, layout: .clustered),
+                directory: try DataDirectory("/data", on: disk, newID: identity.store),
+                now: NodeTime(wall: .none, milliseconds: 0), seed: 1)
+            gate = RebuildGate(context)
+            var state = ClusterState()
+            state.apply(.server(.found(store: StoreID(rawValue: 1), name: "s1")))
+            for other: UInt128 in [2, 3] {
+                let store = StoreID(rawValue: other)
+                state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
+            }
+            context.observe(.state(state))
+            for other in UInt32(1)...3 where other != number { context.observe(.connected(other)) }
+        }
+
+        /// Reports the replica once a second; returns the first order and its second.
+        func firstOrder(in seconds: Range<Int64>) -> (order: Order, second: Int64)? {
+            for second in seconds {
+                context.now = NodeTime(wall: .none, milliseconds: second * 1000)
+                context.outputs = []
+                gate.submit([UnsoundReplica(group: .metadata, isStopped: isStopped)])
+                for case .call(let server, _, _, _, let ticket) in context.outputs {
+                    context.complete(.called(ticket, .success(report(of: server).encoded)))
+                }
+                for case .replicas(.host(let command)) in context.outputs {
+                    if case .stop = command { return (.stop, second) }
+                    if case .rebuild = command { return (.rebuild, second) }
+                }
+            }
+            return nil
+        }
+
+        private func report(of server: UInt32) -> ServerReport {
+            let topic = ServerReport.controller
+            let followers = ([2, 3] as [UInt32]).map {
+                ServerReport.Follower(
+                    server: $0, isVoter: true, isInSync: inSync.contains($0), missingCount: 0)
+            }
+            var report = ServerReport(time: 0)
+            if server == 1 {
+                report.leaderships = [
+                    .init(topic: topic, partition: 0, term: 1, followers: followers)
+                ]
+            }
+            if unsound.contains(server) {
+                report.failures = [.init(topic: topic, partition: 0, reason: "damaged")]
+            }
+            return report
+        }
+    }
+
+    @Test("stops the only unsound replica once the other servers have reported")
+    func alone() throws {
+        let first = try #require(try Server(2, unsound: [2]).firstOrder(in: 0..<20))
+        #expect(first == (.stop, 1))
+    }
+
+    @Test("lets unsound replicas stop in turns, by the numbers of their servers")
+    func turns() throws {
+        let seconds = try (UInt32(1)...3).map {
+            try Server($0, unsound: [1, 2, 3]).firstOrder(in: 0..<20)?.second
+        }
+        #expect(seconds == [4, 8, 12])
+    }
+
+    @Test("keeps a replica running until the one before it is in sync again")
+    func waitsForRebuild() throws {
+        var server = try Server(3, unsound: [2, 3])
+        #expect(server.firstOrder(in: 0..<6) == nil)
+        server.inSync = [3]
+        #expect(server.firstOrder(in: 6..<20) == nil)
+        (server.inSync, server.unsound) = ([2, 3], [3])
+        #expect(server.firstOrder(in: 20..<21)?.order == .stop)
+    }
+
+    @Test("rebuilds a stopped replica only after the leader has noticed the stop")
+    func rebuild() throws {
+        var server = try Server(2, unsound: [2])
+        server.isStopped = true
+        #expect(server.firstOrder(in: 0..<20) == nil)
+        server.inSync = [3]
+        #expect(server.firstOrder(in: 20..<21)?.order == .rebuild)
+    }
+}
