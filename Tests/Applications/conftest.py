@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real Kafka applications on three servers. `.ci/soak applications` runs these tests.
+"""Real Kafka applications on three servers.
+
+`scripts/test` runs the stream processors, and `.ci/soak applications` runs all of these tests.
 
 CORDWOOD_BIN names the server; the default is the debug build. KAFKA_CLASSPATH names the jars of
 Kafka's client and of Kafka Connect with its file connectors; the default is a pinned download.
