@@ -33,8 +33,13 @@ struct MemberHistory: Sendable {
         entries.count > 1 ? entries[entries.count - 2].configuration : nil
     }
 
-    /// The configuration as of the log's start.
-    var first: Configuration { entries[0].configuration }
+    /// The configuration as of the log's start, or the oldest one known.
+    ///
+    /// A replica that joined later knows none before the first configuration entry. That entry is
+    /// committed by the time such a replica leads, since a later one made it a voter.
+    var first: Configuration {
+        (entries.first { !$0.configuration.voters.isEmpty } ?? entries[0]).configuration
+    }
 
     mutating func append(_ configuration: Configuration, at index: LogIndex) {
         precondition(index > latestIndex || entries.count == 1, "configurations ascend")

@@ -26,6 +26,16 @@ struct ConfigurationTests {
         #expect(joint.settled == Configuration(voters: ids(3, 4), learners: ids(1)))
     }
 
+    @Test("in a snapshot have voters, also from a replica that joined later")
+    func joinedLater() {
+        var history = MemberHistory(RaftStart())
+        let added = Configuration(voters: ids(1), learners: ids(2))
+        history.append(added, at: LogIndex(5))
+        history.append(Configuration(voters: ids(2)), at: LogIndex(7))
+        history.removeFirst(upTo: LogIndex(3))
+        #expect(history.first == added)
+    }
+
     @Test("of an entry that is taken back do not count")
     func history() {
         var start = RaftStart()
