@@ -199,12 +199,17 @@ let package = Package(
         // Access rules, topics and consumer groups.
         module("Cluster/AccessCore", ["Faults", "Bytes"], settings: pure),
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"], settings: pure),
-        module("Cluster/GroupCore", ["Records", "Bytes"], settings: pure),
+        module("Cluster/Participation", ["Records", "Bytes"], settings: pure),
+        module("Cluster/GroupCore", ["Participation", "Records", "Bytes"], settings: pure),
+        module(
+            "Cluster/TransactionCore", ["GroupCore", "Participation", "Records", "Bytes", deque],
+            settings: pure),
 
         // The pure parts of a server: its replicas, its control plane, its coordinators.
         module(
             "Cluster/HostCore",
             [
+                "Participation",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "Disk", "Records", "Faults",
                 "Bytes",
             ], settings: pure),
@@ -215,7 +220,11 @@ let package = Package(
                 "Disk", "Records", "Faults", "Bytes", deque,
             ], settings: pure),
         module(
-            "Cluster/Coordination", ["GroupCore", "Replication", "Records", "Faults", deque],
+            "Cluster/Coordination",
+            [
+                "TransactionCore", "GroupCore", "Participation", "Replication", "Records", "Faults",
+                "Bytes", deque,
+            ],
             settings: pure),
 
         // The broker's threads, and the program around them.
@@ -225,6 +234,7 @@ let package = Package(
         module(
             "Server/PartitionRuntime",
             [
+                "Participation",
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
                 "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Sharing", "Bytes", deque,
                 logging,
@@ -232,9 +242,10 @@ let package = Package(
         module(
             "Server/Coordinators",
             [
+                "TransactionCore", "Participation",
                 "PartitionRuntime", "Coordination", "HostCore", "GroupCore", "ClusterCore",
-                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", deque,
-                logging,
+                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", "Bytes",
+                deque, logging,
             ]),
         module("Server/Members", ["ClusterCore", "Faults"]),
         module(
@@ -243,6 +254,7 @@ let package = Package(
         module(
             "Server/BrokerRuntime",
             [
+                "TransactionCore", "Participation",
                 "Callers", "Members",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
@@ -263,7 +275,8 @@ let package = Package(
             "Server/Agent",
             [
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
-                "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Peers",
+                "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
+                "Peers",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -277,6 +290,7 @@ let package = Package(
         module(
             "Protocols/KafkaService",
             [
+                "TransactionCore", "Participation",
                 "KafkaProtocol", "Sasl", "BrokerRuntime", "Traces", "Meters", "GroupCore",
                 "ClusterCore", "AccessCore", "CommitLog", "Encryption", "Sockets", "Records",
                 "Faults", "Bytes", nioCore, nioPosix, nioTLS, deque, logging,
@@ -289,6 +303,7 @@ let package = Package(
         module(
             "Protocols/LogService",
             [
+                "TransactionCore",
                 "LogAPI", "BrokerRuntime", "Traces", "Meters", "GroupCore", "ClusterCore",
                 "AccessCore", "CommitLog", "Encryption", "Records", "Faults", "Bytes", grpcCore,
                 grpcTransport, grpcProtobuf, swiftProtobuf, deque,
@@ -334,6 +349,7 @@ let package = Package(
         module(
             "Simulation/ServerSimulation",
             [
+                "TransactionCore", "Participation",
                 "SimulationCore", "ControlCore", "Coordination", "HostCore", "GroupCore",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",
                 "Records", "Faults", "Bytes", deque,
@@ -439,13 +455,20 @@ let package = Package(
         tests(
             "Cluster/HostCoreTests",
             [
-                "HostCore", "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk",
-                "Disk", "Records", "Faults",
+                "HostCore", "Participation", "ClusterCore", "Replication", "RaftCore", "CommitLog",
+                "SimulatedDisk", "Disk", "Records", "Faults",
             ]),
-        tests("Cluster/GroupCoreTests", ["GroupCore", "Records", "Bytes"]),
+        tests("Cluster/ParticipationTests", ["TestSupport", "Participation", "Records", "Bytes"]),
+        tests("Cluster/GroupCoreTests", ["GroupCore", "Participation", "Records", "Bytes"]),
+        tests(
+            "Cluster/TransactionCoreTests",
+            ["TestSupport", "TransactionCore", "GroupCore", "Participation", "Records", "Bytes"]),
         tests(
             "Cluster/CoordinationTests",
-            ["Coordination", "GroupCore", "Replication", "Records", "Faults", "Bytes"]),
+            [
+                "Coordination", "TransactionCore", "GroupCore", "Participation", "Replication",
+                "Records", "Faults", "Bytes",
+            ]),
         tests("Server/TelemetryTests", ["Telemetry", "Faults", "Bytes", logging]),
         tests("Server/MetersTests", ["Meters", metrics]),
         tests("Server/AdminTests", ["Admin", "LogAPI", "Faults", "Bytes", swiftProtobuf]),
@@ -461,14 +484,16 @@ let package = Package(
             "Server/CoordinatorsTests",
             [
                 "TestSupport", "Coordinators", "PartitionRuntime", "Traces", "Meters", "HostCore",
-                "GroupCore", "ClusterCore", "Replication", "SimulatedDisk", "Disk", "Records",
+                "GroupCore", "TransactionCore", "ClusterCore", "Replication", "SimulatedDisk",
+                "Disk", "Records",
                 "Faults", logging,
             ]),
         tests(
             "Server/BrokerRuntimeTests",
             [
                 "TestSupport", "BrokerSupport", "BrokerRuntime", "Coordinators", "PartitionRuntime",
-                "Traces", "Meters", "ControlCore", "HostCore", "GroupCore", "ClusterCore",
+                "Traces", "Meters", "ControlCore", "HostCore", "GroupCore", "TransactionCore",
+                "Participation", "ClusterCore",
                 "AccessCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "PosixDisk",
                 "Disk", "Threading", "Compression", "Records", "Faults", "Bytes", logging,
             ]),

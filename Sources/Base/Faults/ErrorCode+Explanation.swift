@@ -155,6 +155,18 @@ extension ErrorCode {
                 "The client presented no valid certificate or password, or its certificate has expired.",
                 "Give the client a certificate (--tls-cert) or a user (--auth-user): see docs/guides/security.md."
             )
+        case .transactionNotFound:
+            (
+                "There is no such transactional id, or it has another producer.",
+                "The id is misspelt or has expired after kafka.transactions.id_retention.",
+                "See `cordwood transaction list --all`. A producer has to initialize its transactions again."
+            )
+        case .invalidTransactionState:
+            (
+                "The request does not fit the state of the transaction.",
+                "The transaction has ended, its outcome is decided, or it does not include the partition.",
+                "A producer aborts the transaction and begins another one. See `cordwood transaction describe`."
+            )
         case .userNotFound:
             (
                 "There is no user of that name.",

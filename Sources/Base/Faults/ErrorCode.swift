@@ -28,6 +28,8 @@ public enum ErrorCode: Int, Sendable, CaseIterable {
     case accessDenied = 1020
     case notAuthenticated = 1021
     case userNotFound = 1022
+    case transactionNotFound = 1023
+    case invalidTransactionState = 1024
 
     // 2xxx: the disk and its content.
     case diskFull = 2001

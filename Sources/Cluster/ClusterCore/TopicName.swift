@@ -70,6 +70,11 @@ public struct TopicID: Hashable, Sendable, Comparable {
     /// The id as one number, the format of consumer groups.
     public var number: UInt128 { UInt128(high) << 64 | UInt128(low) }
 
+    /// The id with a ``number``.
+    package init(number: UInt128) {
+        self.init(high: UInt64(number >> 64), low: UInt64(truncatingIfNeeded: number))
+    }
+
     /// The id as 32 hexadecimal digits.
     public var text: String {
         Hexadecimal.text(high, digits: 16) + Hexadecimal.text(low, digits: 16)

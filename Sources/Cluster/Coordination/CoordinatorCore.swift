@@ -2,6 +2,7 @@
 
 package import Faults
 package import GroupCore
+package import Participation
 
 /// A pure state machine whose durable state is a set of facts in a log.
 ///
@@ -52,6 +53,7 @@ package enum CoreInput<Request: Sendable>: Sendable {
     /// The facts of this append are not known to be durable.
     case appendFailed(AppendToken)
     case topicDeleted(UInt128)
+    case errandEnded(Errand.Result)
     case tick
 }
 
@@ -61,5 +63,8 @@ package enum CoreEffect<Response: Sendable, Observation: Sendable>: Sendable {
     case answer(RequestID, Response)
     /// Make at least one fact durable: all of them or none.
     case append([Fact], AppendToken)
+    /// Append facts that end a transaction, which may use the reserve of a full disk.
+    case appendDecision([Fact], AppendToken)
+    case errand(Errand)
     case observe(Observation)
 }

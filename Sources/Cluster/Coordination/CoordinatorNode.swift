@@ -2,6 +2,7 @@
 
 package import Faults
 package import GroupCore
+package import Participation
 package import Records
 
 /// A coordinator for one term of its log: loads a core, serves with it, and stores its facts.
@@ -22,6 +23,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         /// The result of an ``Effect/append(_:_:)``; one for each, in any order.
         case appended(BatchID, AppendResult)
         case topicDeleted(UInt128)
+        case errandEnded(Errand.Result)
         /// Time has passed.
         case tick
         /// Refuse new requests, complete the pending appends, and end.
@@ -41,6 +43,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         /// Catch up with the metadata, and pass in ``Input/topicDeleted(_:)`` for each that is
         /// still unknown.
         case confirmDeleted(topics: [UInt128])
+        /// Do work outside of the log, and pass in ``Input/errandEnded(_:)`` with each result.
+        case errand(Errand)
         case observe(Core.Observation)
         /// For the server's log: facts of a request were not stored.
         case appendFailed(Fault)
@@ -133,6 +137,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             for outcome in log.note(result, of: id) { note(outcome, at: time, into: &effects) }
         case .topicDeleted(let id):
             if isActive, !isStopping { pass(.topicDeleted(id), at: time, into: &effects) }
+        case .errandEnded(let result):
+            if isActive, !isStopping { pass(.errandEnded(result), at: time, into: &effects) }
         case .tick:
             if let nextDeadline, nextDeadline <= time.milliseconds {
                 pass(.tick, at: time, into: &effects)
@@ -178,6 +184,9 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             case .answer(let id, let response):
                 if waiting.remove(id) != nil { effects.append(.answer(id, response)) }
             case .append(let facts, let token): log.append(facts, token: token, at: time.wallTime)
+            case .appendDecision(let facts, let token):
+                log.append(facts, token: token, at: time.wallTime, usesReserve: true)
+            case .errand(let errand): effects.append(.errand(errand))
             case .observe(let observation): effects.append(.observe(observation))
             }
         }

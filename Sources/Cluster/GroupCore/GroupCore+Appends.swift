@@ -48,6 +48,7 @@ extension GroupCore {
                 turn.answer(
                     request, .deleteGroups(DeleteGroups.Answer(errors: deletion.errors)))
             }
+        case .transactionEnd(let end): finish(end, isDurable: isDurable)
         case .assignments, .replacement, .emptiness, .removal, .expiry, .topicDeletion: break
         }
     }
@@ -65,6 +66,8 @@ extension Group {
             case .offset(_, let partition, let committed):
                 if let committed, topics.contains(committed.topicID) { continue }
                 offsets.set(partition, committed)
+            case .pending(_, let partition, let producerID, let offset):
+                pendingOffsets.set(PendingKey(partition: partition, producerID: producerID), offset)
             }
         }
     }
@@ -82,7 +85,7 @@ extension Group {
             endDeletion(isDurable: isDurable, &turn)
         case .expiry(_, let count):
             if isDurable { turn.observe(.offsetsExpired(group: id, count: count)) }
-        case .emptiness, .commit, .offsetDelete, .topicDeletion: break
+        case .emptiness, .commit, .offsetDelete, .topicDeletion, .transactionEnd: break
         }
     }
 }
@@ -92,7 +95,7 @@ extension GroupRecord {
     package var groupID: String {
         switch self {
         case .group(let id, _): id
-        case .offset(let group, _, _): group
+        case .offset(let group, _, _), .pending(let group, _, _, _): group
         }
     }
 }

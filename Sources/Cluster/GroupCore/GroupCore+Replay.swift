@@ -21,14 +21,17 @@ extension GroupCore {
         isServing = true
         turn.time = time
         var hasExpiry = turn.settings.offsetRetention != nil
+        var hasPending = false
         for id in groups.ids {
             change(id) { group, turn in
                 group.revive(&turn)
+                hasPending = hasPending || !group.pendingOffsets.isEmpty
                 hasExpiry =
                     hasExpiry || !group.offsets.partitions { $0.expireTime != nil }.isEmpty
             }
         }
         if hasExpiry { scheduleRetentionCheck() }
+        mayHavePending = hasPending
         // Do not report the removal of groups that the log holds nothing of.
         turn.effects = []
     }
@@ -80,7 +83,10 @@ extension GroupCore {
     /// After a replay, pass in ``Input/topicDeleted(_:at:)`` for each topic that does not exist.
     public var topicIDs: [UInt128] {
         var ids: Set<UInt128> = []
-        for id in groups.ids { groups[id]?.offsets.walk { ids.insert($1.topicID) } }
+        for id in groups.ids {
+            groups[id]?.offsets.walk { ids.insert($1.topicID) }
+            ids.formUnion(groups[id]?.pendingOffsets.all.map(\.offset.committed.topicID) ?? [])
+        }
         ids.remove(0)
         return ids.sorted()
     }
@@ -103,6 +109,9 @@ extension Group {
             records.append(.offset(group: id, partition, committed))
         }
         return records
+            + pendingOffsets.all.map { key, offset in
+                .pending(group: id, key.partition, producerID: key.producerID, offset)
+            }
     }
 
     /// Restores members and phase from the replayed state.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Records
+
 /// Passes each request to its handler.
 extension GroupCore {
     mutating func perform(_ request: GroupRequest, _ id: RequestID) {
@@ -23,10 +25,17 @@ extension GroupCore {
                 let answer = $0.leave(body, &$1)
                 $1.answer(id, .leaveGroup(answer))
             }
-        case .offsetCommit(let request): commit(request, id)
+        case .offsetCommit(let request):
+            if request.claim == nil {
+                commit(request, id, in: nil)
+            } else {
+                commit(request, id, granted: nil)
+            }
         case .offsetFetch(let request):
             let group = groups[request.groupID] ?? Group(id: request.groupID, at: turn.time)
-            turn.answer(id, .offsetFetch(group.fetch(request)))
+            var answer = group.fetch(request)
+            if request.requiresStable { group.markUnstable(&answer, turn) }
+            turn.answer(id, .offsetFetch(answer))
         case .describeGroups(let request): describe(request, id)
         case .listGroups(let request): list(request, id)
         case .deleteGroups(let request): delete(request, id)
@@ -64,11 +73,13 @@ extension GroupCore {
         return makeGroup(request.groupID) ? nil : .coordinatorNotAvailable
     }
 
-    private mutating func commit(_ request: OffsetCommit, _ id: RequestID) {
+    mutating func commit(
+        _ request: OffsetCommit, _ id: RequestID, in transaction: TransactionIdentity?
+    ) {
         if let error = refusalOfOutdated(request) ?? refusalOfNew(request) {
             return turn.answer(id, GroupRequest.offsetCommit(request).refused(error))
         }
-        change(request.groupID) { $0.commit(id, request, &$1) }
+        change(request.groupID) { $0.commit(id, request, in: transaction, &$1) }
         if request.retention != nil { scheduleRetentionCheck() }
     }
 
@@ -140,6 +151,8 @@ extension GroupCore {
             case nil: error = .groupIDNotFound
             case .dead: error = .coordinatorNotAvailable
             case .preparing, .completing, .stable: error = .nonEmptyGroup
+            case .empty where groups[groupID]?.hasPendingOffsets(turn) == true:
+                error = .nonEmptyGroup
             case .empty:
                 error = nil
                 deletion.waitingCount += 1
@@ -158,6 +171,17 @@ extension GroupCore {
     mutating func deleteTopic(_ topicID: UInt128) {
         guard topicID != 0 else { return }
         for id in groups.ids {
+            let pending =
+                groups[id]?.projectedPending(turn).all.filter {
+                    $0.offset.committed.topicID == topicID
+                } ?? []
+            if !pending.isEmpty {
+                turn.append(
+                    pending.map {
+                        .pending(group: id, $0.key.partition, producerID: $0.key.producerID, nil)
+                    },
+                    .topicDeletion(topicID))
+            }
             var gone = groups[id]?.offsets.partitions { $0.topicID == topicID } ?? []
             let committed = Set(gone)
             gone += turn.partitionsUnderWay(in: id) { $0.topicID == topicID }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Participation
 
 // The coordinator of consumer groups, as a pure state machine.
 //
@@ -60,6 +61,12 @@ public struct GroupCore: Sendable {
     var isServing = false
     /// The time of the next check for expired offsets; `nil` if none can expire.
     var nextRetentionCheck: Int64?
+    /// The commits that wait for the coordinators of their transactions.
+    var gate = AdmissionGate<(RequestID, OffsetCommit)>()
+    var inquiries: InquirySchedule
+    /// Whether any group may have pending offsets.
+    var mayHavePending = false
+    var participantEffects: [ParticipantEffect] = []
 
     /// The progress of one request to delete groups.
     struct Deletion: Sendable {
@@ -75,6 +82,7 @@ public struct GroupCore: Sendable {
     ///     given twice.
     public init(settings: GroupSettings = GroupSettings(), seed: UInt64) {
         turn = Turn(settings: settings, seed: seed)
+        inquiries = InquirySchedule(interval: settings.inquiryInterval)
     }
 
     // MARK: Inputs
@@ -117,11 +125,11 @@ public struct GroupCore: Sendable {
     ///
     /// It may be earlier than the first timer that is due.
     public var nextDeadline: Int64? {
-        guard let first = deadlines.first?.time else { return nextRetentionCheck }
-        return min(first, nextRetentionCheck ?? first)
+        [deadlines.first?.time, nextRetentionCheck, mayHavePending ? inquiries.nextTime : nil]
+            .compactMap(\.self).min()
     }
 
-    private mutating func begin(at time: GroupTime) {
+    mutating func begin(at time: GroupTime) {
         // Keep the monotonic time from going back; the wall clock may.
         let earliest = turn.time.milliseconds
         turn.time = time
@@ -177,6 +185,7 @@ public struct GroupCore: Sendable {
                 group.expire(&turn)
             }
         }
+        inquireIfDue()
         guard let check = nextRetentionCheck, check <= turn.now else { return }
         nextRetentionCheck = turn.now + max(turn.settings.offsetRetentionCheckInterval, 1)
         guard turn.time.countsAge else { return }

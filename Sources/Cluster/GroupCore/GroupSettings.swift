@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Participation
+
 /// The settings of the group coordinator.
 ///
 /// Times are in milliseconds.
@@ -37,6 +39,8 @@ public struct GroupSettings: Sendable, Equatable {
     public var offsetBytesMax = 32 << 20
     /// The most bytes of the metadata beside a committed offset, in UTF-8.
     public var offsetMetadataSizeMax = 4096
+    /// How often the coordinators of transactions are asked about old pending offsets.
+    package var inquiryInterval = InquirySchedule.defaultInterval
 
     /// The default settings.
     public init() {}

@@ -25,6 +25,7 @@ public struct LogServices: Sendable {
         Log_V1_Log.Method.descriptors + Cordwood_V1_LogService.Method.descriptors
         + Cordwood_V1_ProducerService.Method.descriptors
         + Cordwood_V1_TopicService.Method.descriptors + Cordwood_V1_GroupService.Method.descriptors
+        + Cordwood_V1_TransactionService.Method.descriptors
         + Cordwood_V1_ClusterService.Method.descriptors
         + Cordwood_V1_MemberService.Method.descriptors
         + Cordwood_V1_AccessService.Method.descriptors
@@ -60,6 +61,7 @@ public struct LogServices: Sendable {
             .log_v1_Log, .cordwood_v1_LogService, .cordwood_v1_ProducerService,
             .cordwood_v1_TopicService, .cordwood_v1_GroupService, .cordwood_v1_ClusterService,
             .cordwood_v1_MemberService, .cordwood_v1_AccessService, .cordwood_v1_TelemetryService,
+            .cordwood_v1_TransactionService,
         ]
         let health = ServiceDescriptor.grpc_health_v1_Health
         let index = DescriptorIndex(
@@ -72,6 +74,7 @@ public struct LogServices: Sendable {
                 ProducerServiceProvider(serviceContext),
                 TopicServiceProvider(serviceContext),
                 GroupServiceProvider(serviceContext),
+                TransactionServiceProvider(serviceContext),
                 ClusterServiceProvider(serviceContext),
                 MemberServiceProvider(serviceContext),
                 AccessServiceProvider(serviceContext),

@@ -146,6 +146,32 @@ extension MetricDefinition {
         "cordwood_group_members", .gauge, "Members of a consumer group, at its coordinator.",
         "group")
 
+    // MARK: Transactions
+
+    public static let transactions = MetricDefinition(
+        "cordwood_transactions_total", .counter,
+        """
+        Transactions that this server has decided: commit or abort, caused by the producer, its \
+        successor, a timeout or an operator.
+        """, "result", "cause")
+    public static let orphanedTransactions = MetricDefinition(
+        "cordwood_transactions_orphaned_total", .counter,
+        "Transactions that were ended in a partition or group, and that their coordinator did not know."
+    )
+    public static let transactionalIDs = MetricDefinition(
+        "cordwood_transactional_ids", .gauge, "Transactional ids that this server coordinates.")
+    public static let openTransactions = MetricDefinition(
+        "cordwood_transactions_open", .gauge, "Transactions of these ids that are open or ending.")
+    public static let oldestTransactionAge = MetricDefinition(
+        "cordwood_transaction_oldest_age_seconds", .gauge,
+        "Age of the oldest of these transactions; 0 if there is none.")
+    public static let unstableRecords = MetricDefinition(
+        "cordwood_partition_unstable_records", .gauge,
+        """
+        High watermark minus last stable offset: records that readers of committed records wait for. \
+        Only at the leader, and absent while it is 0.
+        """, "topic", "partition")
+
     // MARK: The disk, the process and the server itself
 
     public static let diskFree = MetricDefinition(
@@ -221,7 +247,9 @@ extension MetricDefinition {
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
-            servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, diskFree, diskSize,
+            servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, transactions,
+            orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
+            unstableRecords, diskFree, diskSize,
             diskState,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,

@@ -4,7 +4,7 @@
 //
 //     ServersPlan ──acts──▶ Chaos, Operator ─┐        ┌─ ControlThread: ControlNode
 //     Producer, Committer ───────────────────┴▶ ServerProcess ─ ShardThread: ReplicaHost ─▶ disk
-//                                  PeerNetwork ◀──────┴─ CoordinatorHost: GroupNode
+//                                  PeerNetwork ◀──────┴─ CoordinatorHost: JointNode
 //
 // A `Timeline` orders all events. `MetadataHistory` reads the committed state from the logs, and the
 // ledgers compare it and the logs with what clients were told. `Convergence` checks the end of a run.

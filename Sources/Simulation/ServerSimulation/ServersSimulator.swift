@@ -12,6 +12,8 @@ public struct ServersOptions: RunOptions {
     public var shardCount: Int?
     /// Whether topics are compacted; drawn from the seed if `nil`.
     public var compacts: Bool?
+    /// Whether transactional producers run; drawn from the seed if `nil`.
+    public var hasTransactions: Bool?
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -36,6 +38,8 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case walBatch, walFlush, walReplayed, walFailed, walDamaged
     case shardCountChanged, shardHung
     case recordSuperseded, tombstonePurged
+    case transactionCommitted, transactionAborted, transactionTimedOut, producerFenced
+    case delayedEndRefused, transactionOffsetsChecked, orphanEnded
 }
 
 /// The result of a run.
@@ -49,6 +53,8 @@ public struct ServersReport: RunReport {
     public var records = 0
     public var commits = 0
     public var changes = 0
+    /// The number of transactions whose commit was acknowledged.
+    public var transactions = 0
     public var marks = MarkSet<ServersMark>()
 
     public init() {}
@@ -60,6 +66,7 @@ public struct ServersReport: RunReport {
         records += other.records
         commits += other.commits
         changes += other.changes
+        transactions += other.transactions
         marks.formUnion(other.marks)
     }
 }

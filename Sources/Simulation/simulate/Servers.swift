@@ -43,6 +43,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Compact the topics in every run.")
     var compact = false
 
+    @Flag(help: "Run transactional producers in every run.")
+    var transactions = false
+
     @Flag(help: "Print each event.")
     var verbose = false
 
@@ -76,6 +79,7 @@ extension Servers: SeededCommand {
     var arguments: [String] {
         ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) + (noWal ? ["--no-wal"] : [])
             + (shards.map { ["--shards", "\($0)"] } ?? []) + (compact ? ["--compact"] : [])
+            + (transactions ? ["--transactions"] : [])
     }
 
     var options: [ServersOptions] {
@@ -84,13 +88,14 @@ extension Servers: SeededCommand {
         options.allowsWAL = !noWal
         options.shardCount = shards
         options.compacts = compact ? true : nil
+        options.hasTransactions = transactions ? true : nil
         options.leftOut = leaveOut.numbers
         return [options]
     }
 
     func line(of report: ServersReport) -> String {
         "\(report.time / 1000) s, \(report.records) records, \(report.commits) offset commits, "
-            + "\(report.changes) changes"
+            + "\(report.transactions) transactions, \(report.changes) changes"
     }
 
     func summary(of total: ServersReport, seconds: Double) -> [String] {

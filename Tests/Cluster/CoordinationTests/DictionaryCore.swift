@@ -41,7 +41,7 @@ struct DictionaryCore: CoordinatorCore {
             replay(fact)
             effects.append(.answer(id, true))
         case .appendFailed(let token): effects.append(.answer(finish(token).id, false))
-        case .request(_, .wait), .abandoned, .topicDeleted, .tick: break
+        case .request(_, .wait), .abandoned, .topicDeleted, .errandEnded, .tick: break
         }
     }
 

@@ -3,6 +3,7 @@
 import Coordination
 import Faults
 import GroupCore
+import Participation
 import Records
 import Testing
 
@@ -35,6 +36,7 @@ struct Owner<Core: CoordinatorCore> {
     private(set) var inFlight: [(batch: BatchBuffer, id: BatchID)] = []
     private(set) var answers: [(id: RequestID, response: Core.Response?)] = []
     private(set) var unconfirmed: [UInt128] = []
+    var errands: [Errand] = []
     private(set) var snapshotCount = 0
     private(set) var snapshotFailureCount = 0
     private var requestCount: UInt64 = 0
@@ -99,6 +101,7 @@ struct Owner<Core: CoordinatorCore> {
                 log.records.removeAll { $0.offset < start }
             case .confirmDeleted(let topics): unconfirmed += topics
             case .snapshotFailed: snapshotFailureCount += 1
+            case .errand(let errand): errands.append(errand)
             case .observe, .appendFailed: break
             }
         }

@@ -2,6 +2,7 @@
 
 import Bytes
 import GroupCore
+import Participation
 import Records
 import Testing
 
@@ -18,6 +19,9 @@ struct Driver {
     private(set) var underWay: [(token: AppendToken, records: [GroupRecord])] = []
     private(set) var answers: [RequestID: GroupResponse] = [:]
     private(set) var observations: [GroupObservation] = []
+    /// The calls to coordinators of transactions, and the replies to theirs.
+    var calls: [TransactionCall] = []
+    private(set) var replies: [RequestID: TransactionReply] = [:]
     private var lastRequest: UInt64 = 0
 
     static let topicID: UInt128 = 77
@@ -41,7 +45,23 @@ struct Driver {
     mutating func receive(_ input: GroupCore.Input) {
         var effects: [GroupCore.Effect] = []
         core.receive(input, into: &effects)
+        perform(effects)
+    }
+
+    mutating func receive(participating input: GroupCore.ParticipantInput) {
+        var effects: [GroupCore.Effect] = []
+        core.receive(input, at: time, into: &effects)
+        perform(effects)
+    }
+
+    private mutating func perform(_ effects: [GroupCore.Effect]) {
         core.checkInvariants()
+        for effect in core.takeParticipantEffects() {
+            switch effect {
+            case .call(let call): calls.append(call)
+            case .reply(let id, let reply): replies[id] = reply
+            }
+        }
         for effect in effects {
             switch effect {
             case .answer(let id, let response):
@@ -83,6 +103,16 @@ struct Driver {
         lastRequest += 1
         let id = RequestID(lastRequest)
         receive(.request(id, request, at: time))
+        return id
+    }
+
+    @discardableResult
+    mutating func end(_ transaction: TransactionIdentity, _ outcome: TransactionOutcome)
+        -> RequestID
+    {
+        lastRequest += 1
+        let id = RequestID(lastRequest)
+        receive(participating: .end(id, transaction, outcome, group: "g"))
         return id
     }
 

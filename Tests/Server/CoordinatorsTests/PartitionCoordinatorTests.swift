@@ -10,6 +10,7 @@ import Replication
 import SimulatedDisk
 import TestSupport
 import Testing
+import TransactionCore
 
 @testable import Coordinators
 
@@ -77,7 +78,10 @@ struct PartitionCoordinatorTests {
         let server = try await TestServer(try TestServer.disk())
         let coordinator = PartitionCoordinator(
             GroupStorage(replicas: server.replicas, place: .folder), topics: .fake(),
-            settings: GroupSettings(), snapshotSizeMin: 1 << 20, logger: TestServer.logger)
+            settings: .init(
+                groups: GroupSettings(), transactions: TransactionSettings(),
+                snapshotSizeMin: 1 << 20),
+            counters: TransactionCounters(), logger: TestServer.logger)
         let answer = Task { _ = try await coordinator.inspect() }
         // As when a server stops in the moment in which it becomes a leader.
         coordinator.retire()

@@ -16,7 +16,7 @@ public enum BatchError: Error, Sendable, Equatable {
     case nonZeroBaseOffset(Int64)
     /// The record count is zero or does not match the last offset delta.
     case recordCountMismatch(count: Int32, lastOffsetDelta: Int32)
-    /// The batch is a control batch or part of a transaction, which is not supported here.
+    /// The batch is a control batch, or is part of a transaction that its request does not name.
     case forbiddenAttributes(UInt16)
     /// The codec number is not defined.
     case unsupportedCodec(UInt8)

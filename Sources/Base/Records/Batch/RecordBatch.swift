@@ -45,6 +45,13 @@ public enum RecordBatch {
     public static func checkHeader(
         _ batch: UnsafeRawBufferPointer, sizeMax: Int
     ) throws(BatchError) -> BatchHeader {
+        try unsafe checkHeader(batch, sizeMax: sizeMax, isTransactional: false)
+    }
+
+    /// Checks a header like ``checkHeader(_:sizeMax:)``, of a batch that is part of a transaction or is not.
+    package static func checkHeader(
+        _ batch: UnsafeRawBufferPointer, sizeMax: Int, isTransactional: Bool
+    ) throws(BatchError) -> BatchHeader {
         guard batch.count >= BatchHeader.size else { throw .tooShort(size: batch.count) }
         guard batch.count <= sizeMax else { throw .tooLarge(size: batch.count, limit: sizeMax) }
         let header = unsafe BatchHeader(reading: batch)
@@ -59,14 +66,15 @@ public enum RecordBatch {
             throw .recordCountMismatch(
                 count: header.recordCount, lastOffsetDelta: header.lastOffsetDelta)
         }
-        guard !header.attributes.isControl, !header.attributes.isTransactional else {
+        guard !header.attributes.isControl, header.attributes.isTransactional == isTransactional
+        else {
             throw .forbiddenAttributes(header.attributes.rawValue)
         }
         guard header.attributes.codec != nil else {
             throw .unsupportedCodec(UInt8(header.attributes.rawValue & 7))
         }
-        if header.producerID >= 0 {
-            guard header.producerEpoch >= 0, header.baseSequence >= 0 else {
+        if header.producerID >= 0 || isTransactional {
+            guard header.producerID >= 0, header.producerEpoch >= 0, header.baseSequence >= 0 else {
                 throw .incompleteProducerState
             }
         }

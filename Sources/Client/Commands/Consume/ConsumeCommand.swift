@@ -16,6 +16,7 @@ struct ConsumeCommand: Verb {
             """
             Begins at the start and ends at the end that the topic has now, unless told otherwise.
             With --latest it prints what a compacted topic stands for: the last record of each key.
+            By default it skips aborted records, and stops before the first open transaction.
 
             On a terminal each record is a line with its place and key. Elsewhere, or with -o raw,
             the values' own bytes are printed, each with a newline behind it: what was produced
@@ -42,6 +43,11 @@ struct ConsumeCommand: Verb {
 
     @Flag(help: "Wait for more records at the end.")
     var follow = false
+
+    @Option(
+        help: ArgumentHelp(
+            "uncommitted also prints open and aborted transactions.", valueName: "level"))
+    var isolation = IsolationText.committed
 
     @Flag(help: "Print only the last record of each key, unless that is a tombstone.")
     var latest = false
@@ -97,6 +103,10 @@ struct ConsumeCommand: Verb {
                 .invalidUsage, "--latest reads a topic from its start to its end",
                 hint: "Leave --from and --follow out.")
         }
+        if latest, isolation != .committed {
+            throw Fault(
+                .invalidUsage, "--latest reads committed records", hint: "Leave --isolation out.")
+        }
         if !latest, !key.isEmpty || memory != nil {
             throw Fault(.invalidUsage, "--key and --memory are for --latest", hint: "Add --latest.")
         }
@@ -123,7 +133,8 @@ struct ConsumeCommand: Verb {
                 if latest { return try await printLatest(of: client, &run) }
                 try await client.withConsumer(
                     topic, partitions: partition.isEmpty ? nil : partition,
-                    from: from.position(now: session.now()), follow: follow
+                    from: from.position(now: session.now()), follow: follow,
+                    isolation: isolation == .committed ? .committed : .uncommitted
                 ) { consumer in
                     try await print(consumer, &run)
                 }
@@ -194,6 +205,12 @@ struct ConsumeCommand: Verb {
         try await run.session.output.write(run.buffer)
         run.buffer.removeAll(keepingCapacity: true)
     }
+}
+
+/// The records of transactions that are printed.
+enum IsolationText: String, Sendable, CaseIterable, ExpressibleByArgument {
+    case committed
+    case uncommitted
 }
 
 /// The output formats for records.

@@ -29,7 +29,7 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
         switch code {
         case .invalidUsage, .notConfirmed: self = .usage
         case .topicNotFound, .partitionNotFound, .groupNotFound, .memberNotFound,
-            .userNotFound, .offsetOutOfRange:
+            .userNotFound, .transactionNotFound, .offsetOutOfRange:
             self = .notFound
         case .plaintextRefused, .accessDenied, .notAuthenticated: self = .denied
         case .deadlineExceeded: self = .timeout
@@ -40,7 +40,8 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
         case .invalidArgument, .topicExists, .invalidTopicName, .invalidPartitionCount,
             .batchTooLarge, .invalidBatch, .corruptBatch, .unsupportedCompression,
             .invalidSetting, .unknownSetting, .outOfOrderSequence, .invalidProducerEpoch,
-            .groupNotEmpty, .invalidGroup, .dataDirectoryLocked, .dataDirectoryUnusable,
+            .invalidTransactionState, .groupNotEmpty, .invalidGroup, .dataDirectoryLocked,
+            .dataDirectoryUnusable,
             .unsupportedFormat, .addressInUse, .internalError, .unknownKey, .invalidValue,
             .configurationUnreadable, .certificateUnusable, .closed, .unexpectedAnswer,
             .inputUnreadable, .outputFailed, .gossipNotEncrypted, .keysDiffer:
@@ -54,7 +55,8 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
         case .success: "done"
         case .failed: "failed"
         case .usage: "the command line could not be understood, or needs a confirmation"
-        case .notFound: "a topic, partition, offset, group, member or user is not there"
+        case .notFound:
+            "a topic, partition, offset, group, member, user or transactional id is not there"
         case .denied: "not allowed"
         case .timeout: "no answer in time"
         case .unavailable:

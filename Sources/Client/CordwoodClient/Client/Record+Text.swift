@@ -2,6 +2,7 @@
 
 // These types are part of this library's interface, but declared in a module shared with the
 // server.
+@_exported public import enum Records.Isolation
 @_exported public import struct Records.Offset
 @_exported public import struct Records.Record
 @_exported public import struct Records.Timestamp

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import Records
+
 /// An asynchronous sequence of the records of a topic's partitions.
 ///
 /// Created by ``CordwoodClient/withConsumer(_:partitions:from:follow:bytesMax:_:)`` and iterated
 /// inside its scope, by one task at a time. Records of one partition come in order, with gaps
-/// only where compaction has removed some; partitions are interleaved as their records arrive. Iteration drives the reading: a slow
-/// loop slows the server down (backpressure).
+/// only from compaction and transactions; partitions are interleaved as their records arrive.
+/// Iteration drives the reading: a slow loop slows the server down (backpressure).
 ///
 /// After a lost connection the consumer reconnects, or goes on at the next leader, and resumes after
 /// the last record. It throws when that fails for longer than
@@ -91,6 +93,8 @@ public struct Consumer: Sendable, AsyncSequence {
 extension CordwoodClient {
     /// Reads partitions of a topic, beginning at `start`.
     ///
+    /// Aborted records are left out, and a partition ends where its earliest open transaction begins.
+    ///
     /// - Parameters:
     ///   - topic: The topic to read.
     ///   - partitions: The partitions' numbers; all of them when `nil`.
@@ -111,21 +115,36 @@ extension CordwoodClient {
         _ body: (Consumer) async throws -> Result
     ) async throws -> Result {
         try await withConsumer(
-            topic, partitions: partitions, from: start, to: follow ? .never : .initial,
+            topic, partitions: partitions, from: start, follow: follow, isolation: .committed,
             bytesMax: bytesMax, body)
+    }
+
+    /// Reads like ``withConsumer(_:partitions:from:follow:bytesMax:_:)``; with the isolation
+    /// `uncommitted`, also the records of open and aborted transactions.
+    @discardableResult
+    public func withConsumer<Result>(
+        _ topic: String, partitions: [Int]? = nil, from start: StartPosition = .start,
+        follow: Bool = false, isolation: Isolation, bytesMax: Int = 16 << 20,
+        _ body: (Consumer) async throws -> Result
+    ) async throws -> Result {
+        try await withConsumer(
+            topic, partitions: partitions, from: start, to: follow ? .never : .initial,
+            isolation: isolation, bytesMax: bytesMax, body)
     }
 
     func withConsumer<Result>(
         _ topic: String, partitions: [Int]?, from start: StartPosition, to end: ReadPositions.End,
-        bytesMax: Int, _ body: (Consumer) async throws -> Result
+        isolation: Isolation, bytesMax: Int, _ body: (Consumer) async throws -> Result
     ) async throws -> Result {
         guard bytesMax > 0 else {
             throw CordwoodError(.invalidArgument, "bytesMax is \(bytesMax), and must be positive")
         }
         // Resolve offsets only once, so that a reconnect neither skips nor repeats records.
-        let bounds = try await listOffsets(topic, partitions: partitions, at: start)
+        let bounds = try await listOffsets(
+            topic, partitions: partitions, at: start, isolation: isolation)
         let engine = ConsumerEngine(
-            topic: topic, bounds: bounds, to: end, bytesMax: bytesMax, client: self)
+            topic: topic, bounds: bounds, to: end, isolation: isolation, bytesMax: bytesMax,
+            client: self)
         return try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { await engine.run() }
             let result = try await body(Consumer(engine.handoff))

@@ -12,17 +12,20 @@ final class ConsumerEngine: Sendable {
     let handoff = Handoff<[ConsumedBatch]>()
     private let topic: String
     private let end: ReadPositions.End
+    private let isolation: Isolation
     private let messageBytesMax: Int32
     private let client: CordwoodClient
     private let bounds: [FoundOffset]
 
     init(
-        topic: String, bounds: [FoundOffset], to end: ReadPositions.End, bytesMax: Int,
+        topic: String, bounds: [FoundOffset], to end: ReadPositions.End, isolation: Isolation,
+        bytesMax: Int,
         client: CordwoodClient
     ) {
         self.topic = topic
         self.bounds = bounds
         self.end = end
+        self.isolation = isolation
         self.client = client
         // The transport buffers up to ten messages, and each end of the handoff one more.
         messageBytesMax = Int32(clamping: max(1, min(bytesMax / 12, 1 << 20)))
@@ -134,6 +137,7 @@ final class ConsumerEngine: Sendable {
         request.follow = end != .initial
         request.messageBytesMax = max(1, messageBytesMax / Int32(clamping: streamCount))
         request.encoded = true
+        request.isolation = .init(isolation)
         return request
     }
 }

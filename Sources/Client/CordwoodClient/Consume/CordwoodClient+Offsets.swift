@@ -13,12 +13,14 @@ public struct FoundOffset: Sendable, Hashable {
     public let timestamp: Timestamp?
     /// The first offset that the partition still holds.
     public let logStartOffset: Offset
-    /// The offset after the last record that readers may see.
+    /// The offset at which reads end: for committed records, the start of the earliest open transaction.
     public let highWatermark: Offset
+    /// The offset after the last record, those of open transactions included.
+    public let uncommittedEnd: Offset
 }
 
 extension CordwoodClient {
-    /// Looks up offsets in a topic's partitions.
+    /// Looks up offsets in a topic's partitions, for a reader of committed records.
     ///
     /// - Parameters:
     ///   - topic: The topic.
@@ -30,9 +32,17 @@ extension CordwoodClient {
     public func listOffsets(
         _ topic: String, partitions: [Int]? = nil, at position: StartPosition
     ) async throws(CordwoodError) -> [FoundOffset] {
+        try await listOffsets(topic, partitions: partitions, at: position, isolation: .committed)
+    }
+
+    /// Looks up offsets like ``listOffsets(_:partitions:at:)``, for a kind of reader.
+    public func listOffsets(
+        _ topic: String, partitions: [Int]? = nil, at position: StartPosition, isolation: Isolation
+    ) async throws(CordwoodError) -> [FoundOffset] {
         guard let partitions else {
             let count = try await describeTopic(topic).topic.partitionCount
-            return try await listOffsets(topic, partitions: Array(0..<count), at: position)
+            return try await listOffsets(
+                topic, partitions: Array(0..<count), at: position, isolation: isolation)
         }
         var found: [Int: FoundOffset] = [:]
         var outage = Outage()
@@ -41,7 +51,9 @@ extension CordwoodClient {
             await servers.probeLeaders(of: missing, in: topic)
             guard let group = servers.byLeader(missing, of: topic).first else { break }
             do throws(CordwoodError) {
-                for offset in try await listOffsets(topic, group, at: position) {
+                for offset in try await listOffsets(
+                    topic, group, at: position, isolation: isolation)
+                {
                     found[offset.partition] = offset
                 }
                 servers.noteAnswer(of: group.server)
@@ -60,9 +72,10 @@ extension CordwoodClient {
 
     /// Looks up offsets at one server.
     private func listOffsets(
-        _ topic: String, _ group: ServerPool.Group, at position: StartPosition
+        _ topic: String, _ group: ServerPool.Group, at position: StartPosition, isolation: Isolation
     ) async throws(CordwoodError) -> [FoundOffset] {
         var request = Cordwood_V1_ListOffsetsRequest()
+        request.isolation = .init(isolation)
         for partition in group.partitions {
             request.positions.append(
                 position.message(topic: topic, partition: try partitionNumber(partition)))
@@ -87,6 +100,7 @@ extension FoundOffset {
             timestamp: message.hasTimestampMs
                 ? Timestamp(milliseconds: message.timestampMs) : nil,
             logStartOffset: Offset(message.logStartOffset),
-            highWatermark: Offset(message.highWatermark))
+            highWatermark: Offset(message.highWatermark),
+            uncommittedEnd: Offset(max(message.highWatermark, message.uncommittedEnd)))
     }
 }

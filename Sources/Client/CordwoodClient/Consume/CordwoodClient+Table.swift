@@ -3,7 +3,7 @@
 internal import Records
 
 extension CordwoodClient {
-    /// Reads a topic to its current end, and returns the last record of each key.
+    /// Reads a topic to its current end, and returns the last committed record of each key.
     ///
     /// Keys whose last record is a tombstone, and records without a key, are left out. For a key in
     /// several partitions the later timestamp wins. Any topic can be read, and a compacted one quickly.
@@ -21,7 +21,8 @@ extension CordwoodClient {
     ) async throws -> [[UInt8]: ConsumedRecord] {
         // An end that is fixed earlier would miss keys that are overwritten and compacted meanwhile.
         try await withConsumer(
-            topic, partitions: partitions, from: .start, to: .current, bytesMax: 16 << 20
+            topic, partitions: partitions, from: .start, to: .current, isolation: .committed,
+            bytesMax: 16 << 20
         ) { consumer in
             var table = LatestRecords()
             for try await batch in consumer.batches {

@@ -111,6 +111,10 @@ extension CordwoodError.Code {
     public static let notAuthenticated = Self(.notAuthenticated)
     /// No user has that name.
     public static let userNotFound = Self(.userNotFound)
+    /// No coordinator knows the transactional id.
+    public static let transactionNotFound = Self(.transactionNotFound)
+    /// The transactional id has no open transaction, or its commit is decided.
+    public static let invalidTransactionState = Self(.invalidTransactionState)
     /// The server's disk is too full to accept records; reads still work.
     public static let diskFull = Self(.diskFull)
     /// The server's disk failed to read or write.

@@ -30,8 +30,10 @@ extension ClusterState {
     /// The feature level from which more of Kafka's settings are stored: further values of topic
     /// settings, throttles, and the number of replicas of single partitions.
     public static let settingsLevel: UInt16 = 5
+    /// The feature level from which logs and coordinators store transactions.
+    public static let transactionsLevel: UInt16 = 6
     /// The highest feature level that this release knows.
-    public static let knownLevel = settingsLevel
+    public static let knownLevel = transactionsLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
-internal import Faults
+package import Faults
 
 /// Gives out producer ids that are never reused.
 ///
@@ -12,13 +12,22 @@ package final class ProducerIDs {
 
     private let context: ControlContext
     private let proposals: Proposals
+    private let gate: FeatureGate
     private var reserved: Range<Int64> = 0..<0
     /// The callers that wait for the block that is being reserved.
     private var waiting: [Completion<Int64>] = []
 
-    init(_ context: ControlContext, _ proposals: Proposals) {
+    init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
+        self.gate = gate
         self.context = context
         self.proposals = proposals
+    }
+
+    /// Allocates an id for a transactional producer, with which the formats of transactions come into use.
+    package func allocateTransactional(then completion: @escaping Completion<Int64>) throws(Fault) {
+        try gate.require(ClusterState.transactionsLevel, for: "a transaction", else: .unreachable)
+        try gate.mark(ClusterState.transactionsLevel)
+        allocate(then: completion)
     }
 
     package func allocate(then completion: @escaping Completion<Int64>) {

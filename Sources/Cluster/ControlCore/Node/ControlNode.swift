@@ -78,7 +78,7 @@ package final class ControlNode {
         controller = Controller(context, proposals, metadata, peers, defaults)
         entry = ClusterEntry(context, proposals)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
-        producerIDs = ProducerIDs(context, proposals)
+        producerIDs = ProducerIDs(context, proposals, gate)
         retention = RetentionGate(context, proposals)
         rebuilds = RebuildGate(context)
         announcer = Announcer(context)

@@ -24,6 +24,8 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case defaults = 17
     case redeem = 18
     case leaders = 19
+    case transactionSteps = 20
+    case transactionStates = 21
 }
 
 /// The request or the response of a call between servers.

@@ -2,9 +2,7 @@
 
 package import Faults
 package import GroupCore
-
-/// The coordinator of the consumer groups that share a log.
-package typealias GroupNode = CoordinatorNode<GroupCore>
+internal import Participation
 
 extension GroupCore: CoordinatorCore {
     package mutating func replay(_ fact: Fact) throws(Fault) {
@@ -21,23 +19,30 @@ extension GroupCore: CoordinatorCore {
         _ input: CoreInput<GroupRequest>, at time: GroupTime,
         into effects: inout [CoreEffect<GroupResponse, GroupObservation>]
     ) {
-        let own: Input =
-            switch input {
-            case .request(let id, let request): .request(id, request, at: time)
-            case .abandoned(let id): .abandoned(id, at: time)
-            case .appended(let token): .appended(token, at: time)
-            case .appendFailed(let token): .appendFailed(token, at: time)
-            case .topicDeleted(let id): .topicDeleted(id, at: time)
-            case .tick: .tick(at: time)
-            }
-        var ownEffects: [Effect] = []
-        receive(own, into: &ownEffects)
-        for effect in ownEffects {
+        var own: [Effect] = []
+        switch input {
+        case .request(let id, let request): receive(.request(id, request, at: time), into: &own)
+        case .abandoned(let id): receive(.abandoned(id, at: time), into: &own)
+        case .appended(let token): receive(.appended(token, at: time), into: &own)
+        case .appendFailed(let token): receive(.appendFailed(token, at: time), into: &own)
+        case .topicDeleted(let id): receive(.topicDeleted(id, at: time), into: &own)
+        case .errandEnded(.replied(let call, let reply)):
+            receive(.replied(call, reply), at: time, into: &own)
+        case .errandEnded: break
+        case .tick: receive(.tick(at: time), into: &own)
+        }
+        effects += translate(own)
+    }
+
+    /// Effects in the terms of a ``CoordinatorCore``.
+    func translate(_ own: [Effect]) -> [CoreEffect<GroupResponse, GroupObservation>] {
+        own.map { effect in
             switch effect {
-            case .answer(let id, let response): effects.append(.answer(id, response))
-            case .append(let records, let token):
-                effects.append(.append(records.map { Fact($0) }, token))
-            case .observe(let observation): effects.append(.observe(observation))
+            case .answer(let id, let response): .answer(id, response)
+            case .append(let records, let token) where endsTransaction(token):
+                .appendDecision(records.map { Fact($0) }, token)
+            case .append(let records, let token): .append(records.map { Fact($0) }, token)
+            case .observe(let observation): .observe(observation)
             }
         }
     }

@@ -8,6 +8,8 @@ package import Records
 /// Identifies a batch that a ``CoordinatorNode`` has asked its owner to append.
 package struct BatchID: Sendable, Hashable {
     var number: UInt64
+    /// Whether the batch is to be appended even if the disk has only its reserve left.
+    package var usesReserve = false
 }
 
 /// The offsets of an appended batch, once it is committed, or the reason why it may not be.
@@ -63,7 +65,7 @@ struct FactLog: Sendable {
     private let snapshotSizeMin: Int
     private var outputs: [Output] = []
     private var batchCount: UInt64 = 0
-    private var waiting: Deque<(batch: BatchBuffer, token: AppendToken)> = []
+    private var waiting: Deque<(batch: BatchBuffer, token: AppendToken, usesReserve: Bool)> = []
     /// Appends in flight, in order.
     private var underWay: Deque<Sent> = []
     private var snapshot: Snapshot?
@@ -98,9 +100,11 @@ struct FactLog: Sendable {
     // MARK: Appending
 
     /// Appends facts: all of them or none.
-    mutating func append(_ facts: [Fact], token: AppendToken, at time: Timestamp) {
+    mutating func append(
+        _ facts: [Fact], token: AppendToken, at time: Timestamp, usesReserve: Bool = false
+    ) {
         precondition(!facts.isEmpty, "a batch has facts")
-        waiting.append((FactBatcher.batch(of: facts, at: time), token))
+        waiting.append((FactBatcher.batch(of: facts, at: time), token, usesReserve))
         pump()
     }
 
@@ -146,14 +150,15 @@ struct FactLog: Sendable {
         // Hold new appends while parts of a snapshot are unsent, and before a due snapshot, which
         // must cover every earlier append.
         guard snapshot?.unsent.isEmpty ?? true, !isSnapshotDue else { return }
-        while let (batch, token) = waiting.popFirst() {
-            underWay.append(Sent(id: send(batch), token: token, size: batch.count))
+        while let (batch, token, usesReserve) = waiting.popFirst() {
+            underWay.append(
+                Sent(id: send(batch, usesReserve: usesReserve), token: token, size: batch.count))
         }
     }
 
-    private mutating func send(_ batch: BatchBuffer) -> BatchID {
+    private mutating func send(_ batch: BatchBuffer, usesReserve: Bool = false) -> BatchID {
         batchCount += 1
-        let id = BatchID(number: batchCount)
+        let id = BatchID(number: batchCount, usesReserve: usesReserve)
         outputs.append(.append(batch, id))
         return id
     }

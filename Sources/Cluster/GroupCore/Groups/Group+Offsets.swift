@@ -4,7 +4,11 @@ internal import Records
 
 /// Commits, reads, deletions and expiry of offsets.
 extension Group {
-    mutating func commit(_ id: RequestID, _ request: OffsetCommit, _ turn: inout Turn) {
+    /// Commits offsets, or stores them as pending ones of a transaction.
+    mutating func commit(
+        _ id: RequestID, _ request: OffsetCommit, in transaction: TransactionIdentity?,
+        _ turn: inout Turn
+    ) {
         if let error = refusal(of: request) {
             let errors = request.entries.map { _ in Optional(error) }
             return turn.answer(id, .offsetCommit(OffsetCommit.Answer(errors: errors)))
@@ -15,21 +19,29 @@ extension Group {
             let (time, overflow) = now.rawValue.addingReportingOverflow(max(retention, 0))
             return Timestamp(milliseconds: overflow ? .max : max(time, 0))
         }
-        var room = OffsetRoom(self, turn.settings)
+        let projected = projectedPending(turn)
+        let order = transaction == nil ? 0 : projected.nextOrder
+        var room = OffsetRoom(self, turn.settings, pending: transaction == nil ? nil : projected)
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
             let error = room.refusal(of: entry, in: self)
             errors.append(error)
             guard error == nil else { continue }
-            records.append(
-                .offset(
-                    group: self.id,
-                    TopicPartition(topic: entry.topic, partition: entry.partition),
-                    CommittedOffset(
-                        topicID: entry.topicID, offset: entry.offset,
-                        leaderEpoch: entry.leaderEpoch, metadata: entry.metadata,
-                        commitTime: now, expireTime: expireTime)))
+            let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
+            let committed = CommittedOffset(
+                topicID: entry.topicID, offset: entry.offset, leaderEpoch: entry.leaderEpoch,
+                metadata: entry.metadata, commitTime: now, expireTime: expireTime)
+            if let transaction {
+                let offset = PendingOffset(
+                    transaction: transaction, order: order, committed: committed)
+                records.append(
+                    .pending(group: self.id, partition, producerID: transaction.producer.id, offset)
+                )
+            } else {
+                records += projected.deletions(in: partition, of: self.id)
+                records.append(.offset(group: self.id, partition, committed))
+            }
         }
         guard !records.isEmpty else {
             return turn.answer(id, .offsetCommit(OffsetCommit.Answer(errors: errors)))
@@ -43,14 +55,28 @@ extension Group {
         private var count: Int
         private var bytes: Int
         private var requestBytes: Int
+        /// The bytes that pending offsets may still take; `nil` for a commit outside of a transaction.
+        private var pendingBytes: Int?
 
-        init(_ group: Group, _ settings: GroupSettings) {
+        init(_ group: Group, _ settings: GroupSettings, pending: PendingOffsets?) {
+            // The end of a transaction writes each of its offsets twice in one batch.
+            pendingBytes = pending?.all.reduce(settings.offsetBytesMax / 2) {
+                $0
+                    - Self.pendingSize(
+                        $1.key.partition.topic, $1.offset.committed.metadata, in: group)
+            }
             metadataSizeMax = min(settings.offsetMetadataSizeMax, 32_767)
             count = settings.offsetsMax - group.offsets.count - group.offsetsUnderWay
             bytes =
                 settings.offsetBytesMax - group.offsets.bytes
                 - group.offsets.count * group.id.utf8.count - group.offsetBytesUnderWay
             requestBytes = settings.offsetBytesMax
+        }
+
+        /// The most bytes of a pending offset's record.
+        private static func pendingSize(_ topic: String, _ metadata: String, in group: Group) -> Int
+        {
+            OffsetTable.size(topic, metadata) + group.id.utf8.count + TransactionIdentity.sizeMax
         }
 
         mutating func refusal(of entry: OffsetCommit.Entry, in group: Group) -> GroupError? {
@@ -67,6 +93,11 @@ extension Group {
             guard size <= requestBytes, growth <= max(bytes, 0), former != nil || count > 0 else {
                 return .invalidCommitOffsetSize
             }
+            if let room = pendingBytes {
+                let size = Self.pendingSize(entry.topic, entry.metadata, in: group)
+                guard size <= room else { return .invalidCommitOffsetSize }
+                pendingBytes = room - size
+            }
             requestBytes -= size
             bytes -= max(growth, 0)
             if former == nil { count -= 1 }
@@ -82,13 +113,16 @@ extension Group {
         if request.generation < 0, case .empty = phase { return nil }
         guard
             request.generation >= 0 || !request.memberID.isEmpty || request.instanceID != nil
-        else { return .unknownMemberID }
+        else {
+            // Producers before KIP-447 name no member.
+            return request.claim == nil ? .unknownMemberID : nil
+        }
         if let error = refusal(ofMember: request.memberID, instanceID: request.instanceID) {
             return error
         }
         guard request.generation == generation else { return .illegalGeneration }
         // The member has joined the new generation, but does not have its assignment yet.
-        if case .completing = phase { return .rebalanceInProgress }
+        if case .completing = phase, request.claim == nil { return .rebalanceInProgress }
         return nil
     }
 
@@ -128,6 +162,7 @@ extension Group {
         }
         let subscribed = subscribedTopics
         let underWay = Set(turn.partitionsUnderWay(in: self.id))
+        let projected = projectedPending(turn)
         var errors: [GroupError?] = []
         var records: [GroupRecord] = []
         for entry in request.entries {
@@ -137,6 +172,7 @@ extension Group {
             }
             errors.append(nil)
             let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
+            records += projected.deletions(in: partition, of: self.id)
             // Pending commits come before this deletion in the log.
             if offsets[partition] != nil || underWay.contains(partition) {
                 records.append(.offset(group: self.id, partition, nil))
@@ -213,7 +249,8 @@ extension Group {
 
     /// Deletes the expired offsets of a group without members.
     mutating func expireOffsets(_ turn: inout Turn) {
-        guard case .empty = phase, pending.isEmpty, appendsUnderWay == 0 else { return }
+        guard case .empty = phase, pending.isEmpty, pendingOffsets.isEmpty, appendsUnderWay == 0
+        else { return }
         let now = turn.time.wallTime.rawValue
         let retention = turn.settings.offsetRetention
         let emptySince = protocolType.isEmpty ? Int64.min : stateTime

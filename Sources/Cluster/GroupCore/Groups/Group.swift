@@ -22,6 +22,8 @@ struct Group: Sendable {
     /// The bytes that are kept for the members.
     var memberBytes = 0
     var offsets = OffsetTable()
+    /// The durable offsets of open transactions.
+    var pendingOffsets = PendingOffsets()
     /// The generation that a replay of the durable records would restore.
     var durable: GroupMetadata?
     /// The number of pending appends, and the offsets in them.
@@ -40,7 +42,7 @@ struct Group: Sendable {
     /// The time at which a group without members and offsets is removed; `nil` while it has some.
     func removalTime(_ settings: GroupSettings) -> Int64? {
         guard case .empty(let since) = phase, members.isEmpty, pending.isEmpty, offsets.isEmpty,
-            appendsUnderWay == 0
+            pendingOffsets.isEmpty, appendsUnderWay == 0
         else { return nil }
         return durable == nil ? .min : since + settings.emptyGroupRetention
     }

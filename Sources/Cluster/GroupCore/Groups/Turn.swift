@@ -12,6 +12,8 @@ struct Turn: Sendable {
     /// Pending appends, in order.
     private(set) var appends: [PendingAppend] = []
     private var lastToken: UInt64 = 0
+    /// The number of those with records of pending offsets.
+    private var pendingWriteCount = 0
     /// The groups of the joins and syncs that wait, by request.
     private(set) var waiting: [RequestID: String] = [:]
     /// The earliest timer that the current group has asked for since this was `nil`.
@@ -60,6 +62,7 @@ struct Turn: Sendable {
     mutating func append(_ records: [GroupRecord], _ purpose: PendingAppend.Purpose) {
         precondition(!records.isEmpty, "an append has records")
         lastToken += 1
+        if records.contains(where: \.isPending) { pendingWriteCount += 1 }
         let token = AppendToken(rawValue: lastToken)
         appends.append(PendingAppend(token: token, records: records, purpose: purpose))
         effects.append(.append(records, token))
@@ -71,8 +74,12 @@ struct Turn: Sendable {
             appends.first?.token == token,
             "append \(token.rawValue) ended, but \(String(describing: appends.first?.token)) is first"
         )
+        if appends[0].records.contains(where: \.isPending) { pendingWriteCount -= 1 }
         return appends.removeFirst()
     }
+
+    /// Whether an append that is under way changes pending offsets.
+    var hasPendingWrites: Bool { pendingWriteCount > 0 }
 
     /// The partitions in a group's pending commits for which a condition holds.
     func partitionsUnderWay(
@@ -130,6 +137,16 @@ struct PendingAppend: Sendable {
         case expiry(group: String, count: Int)
         /// Offsets of a deleted topic.
         case topicDeletion(UInt128)
+        case transactionEnd(TransactionEnd)
+    }
+
+    /// The end of a transaction in a group.
+    struct TransactionEnd: Sendable {
+        var request: RequestID
+        var group: String
+        var transaction: TransactionIdentity
+        /// Whether the transaction has pending offsets; otherwise the group need not exist.
+        var closes: Bool
     }
 
     /// A static member that came back under a new id.
@@ -157,6 +174,7 @@ struct PendingAppend: Sendable {
             group
         case .replacement(let replacement): replacement.group
         case .topicDeletion: nil
+        case .transactionEnd(let end): end.closes ? end.group : nil
         }
     }
 }

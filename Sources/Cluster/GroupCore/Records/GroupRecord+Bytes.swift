@@ -11,9 +11,10 @@ internal import Records
 /// ```
 /// key    at size field
 ///         0    1 version = 1
-///         1    1 kind: 1 group, 2 offset
+///         1    1 kind: 1 group, 2 offset, 4 pending offset
 ///         2    … text group id
 ///              … offset: text topic, i32 partition
+///              … pending offset: the same, then i64 producer id
 ///
 /// group  at size field                        member  … text member id
 ///         0    1 version = 1                          … text instance id, may be missing
@@ -33,6 +34,8 @@ internal import Records
 ///        29    8 time of the commit (ms)
 ///        37    8 time of expiry (ms), -1 if there is none
 ///        45    … text metadata
+///
+/// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
 /// A record without a value deletes its key.
@@ -51,6 +54,10 @@ extension GroupRecord {
             bytes.appendText(group)
             bytes.appendText(partition.topic)
             bytes.appendBigEndian(partition.partition)
+        case .pending(let group, let partition, let producerID, _):
+            bytes = GroupRecord.offset(group: group, partition, nil).key
+            bytes[1] = 4
+            bytes.appendBigEndian(producerID)
         }
         return bytes
     }
@@ -60,6 +67,7 @@ extension GroupRecord {
         switch self {
         case .group(_, let metadata): metadata.map(Self.encode)
         case .offset(_, _, let committed): committed.map(Self.encode)
+        case .pending(_, _, _, let offset): offset.map(Self.encode)
         }
     }
 
@@ -67,11 +75,18 @@ extension GroupRecord {
     ///
     /// Allocates no more than a constant times the bytes' size.
     public init(key: [UInt8], value: [UInt8]?) throws(GroupRecordError) {
-        // Only the kinds 1 and 2 have a known layout.
-        if key.count >= 2, key[0] == Self.version, key[1] != 1, key[1] != 2 {
+        // Only these kinds have a known layout.
+        if key.count >= 2, key[0] == Self.version, ![1, 2, 4].contains(key[1]) {
             throw .unknownKind(key[1])
         }
-        let (group, partition) = try Self.decode(key, "the key", Self.subject)
+        let (group, partition, producerID) = try Self.decode(key, "the key", Self.subject)
+        if let partition, let producerID {
+            let offset = try value.map { bytes throws(GroupRecordError) in
+                try Self.decode(bytes, "the pending offset", Self.pendingOffset)
+            }
+            self = .pending(group: group, partition, producerID: producerID, offset)
+            return
+        }
         guard let partition else {
             let metadata = try value.map { bytes throws(GroupRecordError) in
                 try Self.decode(bytes, "the group", Self.metadata)
@@ -103,15 +118,32 @@ extension GroupRecord {
         }
     }
 
-    /// Reads a key: the group, and the partition if the fact is an offset.
+    /// Reads a key: the group, the partition of an offset, and the producer id of a pending one.
     private static func subject(
         _ reader: inout ByteReader
-    ) throws(ByteReader.Malformed) -> (String, TopicPartition?) {
+    ) throws(ByteReader.Malformed) -> (String, TopicPartition?, Int64?) {
         let kind = try reader.integer(UInt8.self)
         let group = try reader.requiredText()
-        guard kind == 2 else { return (group, nil) }
-        let topic = try reader.requiredText()
-        return (group, TopicPartition(topic: topic, partition: try reader.integer()))
+        guard kind != 1 else { return (group, nil, nil) }
+        let partition = TopicPartition(
+            topic: try reader.requiredText(), partition: try reader.integer())
+        return (group, partition, kind == 4 ? try reader.integer() : nil)
+    }
+
+    private static func encode(_ offset: PendingOffset) -> [UInt8] {
+        var bytes = encode(offset.committed)
+        offset.transaction.append(to: &bytes)
+        bytes.appendBigEndian(offset.order)
+        return bytes
+    }
+
+    private static func pendingOffset(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> PendingOffset
+    {
+        let committed = try committed(&reader)
+        return PendingOffset(
+            transaction: try TransactionIdentity(&reader), order: try reader.integer(),
+            committed: committed)
     }
 
     private static func encode(_ metadata: GroupMetadata) -> [UInt8] {

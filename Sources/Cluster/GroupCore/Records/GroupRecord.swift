@@ -9,6 +9,10 @@ public enum GroupRecord: Sendable, Equatable {
     case group(id: String, GroupMetadata?)
     /// The group's committed offset in a partition; `nil` if it was deleted.
     case offset(group: String, TopicPartition, CommittedOffset?)
+    /// The offset that a producer's open transaction has written; `nil` once that has ended.
+    case pending(group: String, TopicPartition, producerID: Int64, PendingOffset?)
+
+    var isPending: Bool { if case .pending = self { true } else { false } }
 }
 
 /// A generation of a group that was completed, or that has no members.

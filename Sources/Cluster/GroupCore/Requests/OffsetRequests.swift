@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Participation
 public import Records
 
 /// A group's committed offset in a partition.
@@ -66,6 +67,8 @@ public struct OffsetCommit: Sendable, Equatable {
     /// versions.
     public var retention: Int64?
     public var entries: [Entry]
+    /// The transaction that the offsets are part of; `nil` if they count at once.
+    package var claim: Claim?
 
     public init(
         groupID: String, generation: Int32 = -1, memberID: String = "", instanceID: String? = nil,
@@ -82,6 +85,8 @@ public struct OffsetCommit: Sendable, Equatable {
     /// The error of each entry, in the request's order; `nil` for one that is durable.
     public struct Answer: Sendable, Equatable {
         public var errors: [GroupError?]
+        /// The reason why the transaction takes no offsets; all entries have failed then.
+        package var refusal: TransactionError?
 
         public init(errors: [GroupError?]) { self.errors = errors }
     }
@@ -103,6 +108,8 @@ public struct OffsetFetch: Sendable, Equatable {
     public var groupID: String
     /// `nil` for all that the group has committed.
     public var topics: [Topic]?
+    /// Whether to mark the offsets that an open transaction has written too.
+    package var requiresStable = false
 
     public init(groupID: String, topics: [Topic]?) {
         self.groupID = groupID
@@ -113,6 +120,8 @@ public struct OffsetFetch: Sendable, Equatable {
     public struct Row: Sendable, Equatable {
         public var partition: Int32
         public var committed: CommittedOffset?
+        /// Whether an open transaction may replace the offset; only if the request asks for that.
+        package var isUnstable = false
 
         public init(partition: Int32, committed: CommittedOffset?) {
             self.partition = partition

@@ -3,6 +3,7 @@
 package import ClusterCore
 package import CommitLog
 package import Faults
+package import Participation
 internal import RaftCore
 internal import Records
 package import Replication
@@ -18,6 +19,8 @@ package final class ReplicaHost {
     package let repairs: ReplicaRepairs
     /// The compaction of the replicas' logs; the owner runs its steps.
     package let cleaner: ReplicaCleaner
+    /// The rounds in which coordinators are asked about old transactions.
+    package var inquiries = InquirySchedule()
     private let steward: GroupSteward
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
@@ -192,6 +195,16 @@ package final class ReplicaHost {
         repairs.tend()
         for group in repairs.condemned { steward.noteUnsound(group) }
         return steward.tend(into: &reports)
+    }
+
+    /// Returns the inquiries about transactions that have been open for long; the owner calls this once a
+    /// second, and need not pass the replies back.
+    package func takeInquiries() -> [TransactionCall] {
+        guard node.now.milliseconds >= inquiries.nextTime else { return [] }
+        let open = node.sortedReplicas.filter(\.isReady).flatMap { replica in
+            replica.log.openTransactions.map { ($0, replica.group.participant) }
+        }
+        return inquiries.inquiries(about: open, at: node.now.milliseconds)
     }
 
     /// Ends the node's turn, and returns its outputs.

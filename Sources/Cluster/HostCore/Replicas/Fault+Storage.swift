@@ -32,6 +32,9 @@ extension Fault {
         switch error {
         case .outOfOrder: self.init(.outOfOrderSequence, "\(name): \(error)")
         case .staleEpoch: self.init(.invalidProducerEpoch, "\(name): \(error)")
+        case .notAdmitted, .inTransaction: self.init(.invalidTransactionState, "\(name): \(error)")
+        case .earlierTransactionOpen, .tooManyTransactions:
+            self.init(.overloaded, "\(name): \(error)")
         }
     }
 

@@ -7,7 +7,8 @@ package import Records
 extension LogSnapshot {
     /// Passes all committed records from an offset on to `body`, in order.
     ///
-    /// Blocks. Begins at the log start if that is beyond the offset.
+    /// Blocks. Begins at the log start if that is beyond the offset. Ends at the last stable offset, and leaves
+    /// out aborted transactions.
     ///
     /// - Parameters:
     ///   - name: The log's name in messages.
@@ -21,10 +22,11 @@ extension LogSnapshot {
         _ body: (Record) throws(Fault) -> Void
     ) throws(Fault) -> Offset {
         var offset = max(start, logStartOffset)
-        while offset < highWatermark {
+        let stable = limited(to: .committed)
+        while offset < lastStableOffset {
             let result: ReadResult
             do throws(LogError) {
-                result = try read(from: offset, bytesMax: 1 << 20, verifying: true)
+                result = try stable.read(from: offset, bytesMax: 1 << 20, verifying: true)
             } catch {
                 throw fault?(error) ?? Fault(error, of: name)
             }
@@ -32,7 +34,8 @@ extension LogSnapshot {
             guard !result.batches.isEmpty else { break }
             var records: [Record] = []
             do throws(BatchError) {
-                try unsafe result.batches.forEachBatch { bytes throws(BatchError) in
+                try unsafe result.batches.filtered(for: .committed).forEachBatch {
+                    bytes throws(BatchError) in
                     records += try unsafe RecordBatch.decode(bytes)
                 }
             } catch {

@@ -11,6 +11,8 @@ struct WaitingAppend {
     var index: LogIndex
     /// That entry's term.
     var term: Term
+    /// Whether the entry must be synced, whatever the policy: a power failure would tear its transaction.
+    var needsSync = false
 }
 
 // Appends, and their outcomes in the same order.
@@ -37,19 +39,35 @@ extension ReplicaNode {
     public func append(
         _ batches: [BatchBuffer], bytes: Int, to replica: Replica
     ) throws(ProposalRefusal) -> Log.AppendResult {
+        try append(batches, as: [], bytes: bytes, to: replica)
+    }
+
+    /// Appends batches like ``append(_:bytes:to:)``, some of which are parts of transactions.
+    ///
+    /// - Parameter roles: The role of each batch; empty if none has one.
+    package func append(
+        _ batches: [BatchBuffer], as roles: [TransactionRole?], bytes: Int, to replica: Replica
+    ) throws(ProposalRefusal) -> Log.AppendResult {
         var last = replica.log.lastIndex
         let result = try call(replica) { replica, wanted in
             Result { () throws(ProposalRefusal) in
-                try replica.append(batches, bytes: bytes, into: &wanted)
+                try replica.append(batches, as: roles, bytes: bytes, into: &wanted)
             }
         }.get()
-        for outcome in result.outcomes {
+        var controls = result.controlEntries[...]
+        for (place, outcome) in result.outcomes.enumerated() {
+            if controls.first?.place == place {
+                (controls, last) = (controls.dropFirst(), last.next)
+            }
+            let needsSync = !roles.isEmpty && roles[place] != nil
             switch outcome {
             case .appended:
                 last = last.next
-                replica.waiting.append(WaitingAppend(index: last, term: replica.raft.term))
+                replica.waiting.append(
+                    WaitingAppend(index: last, term: replica.raft.term, needsSync: needsSync))
             case .duplicate:
-                replica.waiting.append(waitingForDuplicate(after: last, of: replica))
+                replica.waiting.append(
+                    waitingForDuplicate(after: last, of: replica, needsSync: needsSync))
                 noteChanged(replica)
             case .refused: break
             }
@@ -57,17 +75,20 @@ extension ReplicaNode {
         // New entries change nothing for readers until their commit, which publishes the replica.
         if result.failure != nil { noteChanged(replica) }
         noteWritten(replica)
+        if !roles.isEmpty, !replica.isSynced { schedule(replica) }
         return result
     }
 
     /// A duplicate waits for all batches before it, since one of them is its first copy.
     private func waitingForDuplicate(
-        after last: LogIndex, of replica: Replica
+        after last: LogIndex, of replica: Replica, needsSync: Bool
     ) -> WaitingAppend {
-        guard last > replica.raft.commit, let term = replica.raft.term(at: last) else {
+        guard last > replica.raft.commit || needsSync && !replica.isSynced,
+            let term = replica.raft.term(at: last)
+        else {
             return WaitingAppend(index: .zero, term: .zero)
         }
-        return WaitingAppend(index: last, term: term)
+        return WaitingAppend(index: last, term: term, needsSync: needsSync)
     }
 
     /// Outputs the outcomes that are known by now.
@@ -103,6 +124,9 @@ extension ReplicaNode {
                 || raft.term(at: append.index) == append.term
         }
         guard isInLog else { return false }
+        if append.needsSync, !replica.isSynced, replica.log.syncedIndex < append.index {
+            return nil
+        }
         return append.index <= replica.raft.commit ? true : nil
     }
 

@@ -300,7 +300,7 @@ public final class Replica {
         ask { $0.proposalRefusal(expecting: nil, bytes: bytes) }
     }
 
-    /// Appends batches as the leader, one entry each, in one write.
+    /// Appends batches as the leader, in one write.
     ///
     /// On return they are in the log and being replicated; they are committed once
     /// ``ReplicaEvent/committed(_:)`` reaches them.
@@ -308,15 +308,24 @@ public final class Replica {
     /// - Parameter bytes: The size of all batches.
     /// - Throws: The reason why the replica refuses the batches.
     func append(
-        _ batches: [BatchBuffer], bytes: Int, into outputs: inout [ReplicaOutput]
+        _ batches: [BatchBuffer], as roles: [TransactionRole?] = [], bytes: Int,
+        into outputs: inout [ReplicaOutput]
     ) throws(ProposalRefusal) -> Log.AppendResult {
         if let refusal = proposalRefusal(bytes: bytes) { throw refusal }
         let first = log.nextIndex
-        let result = log.append(batches, now: now)
+        let result = log.append(batches, as: roles, now: now)
         var infos: [EntryInfo] = []
         infos.reserveCapacity(result.outcomes.count)
         let isAlone = ask { $0.followersAreNone }
+        var controls = result.controlEntries[...]
         for (number, outcome) in result.outcomes.enumerated() {
+            if controls.first?.place == number, let entry = controls.popFirst()?.entry {
+                infos.append(
+                    EntryInfo(
+                        term: raft.term, size: entry.size, kind: entry.kind == .noOp ? .noOp : .data
+                    ))
+                if !isAlone { cache.add(entry, at: first.advanced(by: infos.count - 1)) }
+            }
             guard case .appended = outcome else { continue }
             let batch = batches[number]
             infos.append(EntryInfo(term: raft.term, size: FrameHeader.size + batch.count))

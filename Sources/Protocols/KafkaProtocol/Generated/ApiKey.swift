@@ -17,7 +17,7 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case offsetCommit = 8
     /// Says how far consumer groups have come.
     case offsetFetch = 9
-    /// Says which node looks after a consumer group.
+    /// Says which node coordinates a consumer group or a transactional id.
     case findCoordinator = 10
     /// Makes a consumer a member of its group.
     case joinGroup = 11
@@ -41,10 +41,20 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case deleteTopics = 20
     /// Moves log start offsets up.
     case deleteRecords = 21
-    /// Gives an idempotent producer its id.
+    /// Gives an idempotent or transactional producer its id and epoch.
     case initProducerId = 22
     /// Says where the records of a term end.
     case offsetForLeaderEpoch = 23
+    /// Adds partitions to a transaction.
+    case addPartitionsToTxn = 24
+    /// Adds a consumer group to a transaction.
+    case addOffsetsToTxn = 25
+    /// Commits or aborts a transaction.
+    case endTxn = 26
+    /// Aborts a producer's transaction for an operator.
+    case writeTxnMarkers = 27
+    /// Commits the offsets of a consumer group in a transaction.
+    case txnOffsetCommit = 28
     /// Shows who may do what.
     case describeAcls = 29
     /// Allows or forbids something to somebody.
@@ -87,8 +97,14 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case describeQuorum = 55
     /// Says which nodes there are.
     case describeCluster = 60
+    /// Lists the producers of partitions, with their open transactions.
+    case describeProducers = 61
     /// Removes a stopped broker from the cluster.
     case unregisterBroker = 64
+    /// Describes transactional ids.
+    case describeTransactions = 65
+    /// Lists the transactional ids that a node coordinates.
+    case listTransactions = 66
     /// Lists the resources that have configurations.
     case listConfigResources = 74
     /// Describes the partitions of topics, page by page.
@@ -117,6 +133,11 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteRecords: "DeleteRecords"
         case .initProducerId: "InitProducerId"
         case .offsetForLeaderEpoch: "OffsetForLeaderEpoch"
+        case .addPartitionsToTxn: "AddPartitionsToTxn"
+        case .addOffsetsToTxn: "AddOffsetsToTxn"
+        case .endTxn: "EndTxn"
+        case .writeTxnMarkers: "WriteTxnMarkers"
+        case .txnOffsetCommit: "TxnOffsetCommit"
         case .describeAcls: "DescribeAcls"
         case .createAcls: "CreateAcls"
         case .deleteAcls: "DeleteAcls"
@@ -138,7 +159,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: "AlterUserScramCredentials"
         case .describeQuorum: "DescribeQuorum"
         case .describeCluster: "DescribeCluster"
+        case .describeProducers: "DescribeProducers"
         case .unregisterBroker: "UnregisterBroker"
+        case .describeTransactions: "DescribeTransactions"
+        case .listTransactions: "ListTransactions"
         case .listConfigResources: "ListConfigResources"
         case .describeTopicPartitions: "DescribeTopicPartitions"
         }
@@ -147,13 +171,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     /// The versions that are advertised.
     public var versions: ClosedRange<Int16> {
         switch self {
-        case .produce: 0...11
+        case .produce: 0...12
         case .fetch: 4...17
         case .listOffsets: 1...11
         case .metadata: 0...13
         case .offsetCommit: 2...9
         case .offsetFetch: 1...9
-        case .findCoordinator: 0...4
+        case .findCoordinator: 0...6
         case .joinGroup: 0...9
         case .heartbeat: 0...4
         case .leaveGroup: 0...5
@@ -165,8 +189,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .createTopics: 2...7
         case .deleteTopics: 1...6
         case .deleteRecords: 0...2
-        case .initProducerId: 0...4
+        case .initProducerId: 0...5
         case .offsetForLeaderEpoch: 2...4
+        case .addPartitionsToTxn: 0...3
+        case .addOffsetsToTxn: 0...4
+        case .endTxn: 0...5
+        case .writeTxnMarkers: 1...1
+        case .txnOffsetCommit: 0...5
         case .describeAcls: 1...3
         case .createAcls: 1...3
         case .deleteAcls: 1...3
@@ -188,7 +217,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: 0...0
         case .describeQuorum: 0...2
         case .describeCluster: 0...2
+        case .describeProducers: 0...0
         case .unregisterBroker: 0...0
+        case .describeTransactions: 0...0
+        case .listTransactions: 0...1
         case .listConfigResources: 0...1
         case .describeTopicPartitions: 0...0
         }
@@ -217,6 +249,11 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteRecords: 2
         case .initProducerId: 2
         case .offsetForLeaderEpoch: 4
+        case .addPartitionsToTxn: 3
+        case .addOffsetsToTxn: 3
+        case .endTxn: 3
+        case .writeTxnMarkers: 1
+        case .txnOffsetCommit: 3
         case .describeAcls: 2
         case .createAcls: 2
         case .deleteAcls: 2
@@ -238,7 +275,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: 0
         case .describeQuorum: 0
         case .describeCluster: 0
+        case .describeProducers: 0
         case .unregisterBroker: 0
+        case .describeTransactions: 0
+        case .listTransactions: 0
         case .listConfigResources: 0
         case .describeTopicPartitions: 0
         }
@@ -267,6 +307,11 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteRecords: DeleteRecordsRequest.self
         case .initProducerId: InitProducerIdRequest.self
         case .offsetForLeaderEpoch: OffsetForLeaderEpochRequest.self
+        case .addPartitionsToTxn: AddPartitionsToTxnRequest.self
+        case .addOffsetsToTxn: AddOffsetsToTxnRequest.self
+        case .endTxn: EndTxnRequest.self
+        case .writeTxnMarkers: WriteTxnMarkersRequest.self
+        case .txnOffsetCommit: TxnOffsetCommitRequest.self
         case .describeAcls: DescribeAclsRequest.self
         case .createAcls: CreateAclsRequest.self
         case .deleteAcls: DeleteAclsRequest.self
@@ -288,7 +333,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: AlterUserScramCredentialsRequest.self
         case .describeQuorum: DescribeQuorumRequest.self
         case .describeCluster: DescribeClusterRequest.self
+        case .describeProducers: DescribeProducersRequest.self
         case .unregisterBroker: UnregisterBrokerRequest.self
+        case .describeTransactions: DescribeTransactionsRequest.self
+        case .listTransactions: ListTransactionsRequest.self
         case .listConfigResources: ListConfigResourcesRequest.self
         case .describeTopicPartitions: DescribeTopicPartitionsRequest.self
         }
@@ -317,6 +365,11 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .deleteRecords: DeleteRecordsResponse.self
         case .initProducerId: InitProducerIdResponse.self
         case .offsetForLeaderEpoch: OffsetForLeaderEpochResponse.self
+        case .addPartitionsToTxn: AddPartitionsToTxnResponse.self
+        case .addOffsetsToTxn: AddOffsetsToTxnResponse.self
+        case .endTxn: EndTxnResponse.self
+        case .writeTxnMarkers: WriteTxnMarkersResponse.self
+        case .txnOffsetCommit: TxnOffsetCommitResponse.self
         case .describeAcls: DescribeAclsResponse.self
         case .createAcls: CreateAclsResponse.self
         case .deleteAcls: DeleteAclsResponse.self
@@ -338,7 +391,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .alterUserScramCredentials: AlterUserScramCredentialsResponse.self
         case .describeQuorum: DescribeQuorumResponse.self
         case .describeCluster: DescribeClusterResponse.self
+        case .describeProducers: DescribeProducersResponse.self
         case .unregisterBroker: UnregisterBrokerResponse.self
+        case .describeTransactions: DescribeTransactionsResponse.self
+        case .listTransactions: ListTransactionsResponse.self
         case .listConfigResources: ListConfigResourcesResponse.self
         case .describeTopicPartitions: DescribeTopicPartitionsResponse.self
         }

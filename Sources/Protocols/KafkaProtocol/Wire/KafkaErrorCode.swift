@@ -99,7 +99,9 @@ extension KafkaErrorCode {
     public static let unknownTopicId = Self(rawValue: 100)
     public static let brokerIdNotRegistered = Self(rawValue: 102)
     public static let inconsistentTopicId = Self(rawValue: 103)
+    public static let transactionalIdNotFound = Self(rawValue: 105)
     public static let fetchSessionTopicIdError = Self(rawValue: 106)
     public static let mismatchedEndpointType = Self(rawValue: 114)
     public static let unsupportedEndpointType = Self(rawValue: 115)
+    public static let transactionAbortable = Self(rawValue: 120)
 }

@@ -13,6 +13,7 @@ internal import NIOCore
 internal import NIOTLS
 internal import Sockets
 internal import Traces
+internal import TransactionCore
 
 /// One client's connection: parses requests, and sends the responses in the same order.
 ///
@@ -36,6 +37,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     let budget: ServerBudget
     let logger: Logger
     let registry: ConnectionRegistry
+    /// The connection as the coordinators of transactions know it.
+    let identity: ClientConnection
 
     private(set) var context: ChannelHandlerContext?
     private(set) var received = ByteBuffer()
@@ -138,6 +141,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         self.budget = budget
         self.registry = registry
         logger = handlers.logger
+        identity = handlers.broker.acceptConnection()
         login = Login(isNeeded: !handlers.settings.saslMechanisms.isEmpty, at: registry.seconds)
     }
 

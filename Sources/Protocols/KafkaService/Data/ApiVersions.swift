@@ -19,20 +19,26 @@ extension KafkaConnection {
         answer.send(response, .apiVersions, version)
     }
 
-    /// Adds the feature level as a feature of its own; Kafka's features would promise other things.
+    /// Adds the feature level as a feature of its own, and the one feature of Kafka that clients look for.
     private static func describe(featureLevel level: UInt16, in response: inout ApiVersionsResponse)
     {
-        var supported = ApiVersionsResponse.SupportedFeatureKey()
-        supported.name = "cordwood.version"
-        supported.minVersion = 1
-        supported.maxVersion = Int16(clamping: ClusterState.knownLevel)
-        response.supportedFeatures = [supported]
+        func add(_ name: String, upTo known: UInt16, level: UInt16) {
+            var supported = ApiVersionsResponse.SupportedFeatureKey()
+            (supported.name, supported.minVersion, supported.maxVersion) = (
+                name, 1, Int16(clamping: known)
+            )
+            response.supportedFeatures.append(supported)
+            guard level > 0 else { return }
+            var finalized = ApiVersionsResponse.FinalizedFeatureKey()
+            finalized.name = name
+            finalized.minVersionLevel = Int16(clamping: level)
+            finalized.maxVersionLevel = finalized.minVersionLevel
+            response.finalizedFeatures.append(finalized)
+        }
+        add("cordwood.version", upTo: ClusterState.knownLevel, level: level)
+        // With version 2 producers raise their epoch after each transaction (KIP-890).
+        add("transaction.version", upTo: 2, level: level >= ClusterState.transactionsLevel ? 2 : 0)
         guard level > 0 else { return }
-        var finalized = ApiVersionsResponse.FinalizedFeatureKey()
-        finalized.name = supported.name
-        finalized.minVersionLevel = Int16(clamping: level)
-        finalized.maxVersionLevel = finalized.minVersionLevel
-        response.finalizedFeatures = [finalized]
         // The level never falls, so it orders the answers of different servers.
         response.finalizedFeaturesEpoch = Int64(level)
     }

@@ -40,6 +40,7 @@ extension FetchCall {
         }
         row.highWatermark = bounds.upperBound.rawValue
         row.logStart = bounds.lowerBound.rawValue
+        (row.lastStable, row.isolation) = (state.lastStableOffset.rawValue, isolation)
         row.errorCode = Self.compare(row.item.leaderEpoch, with: state.term)
         guard row.errorCode == .none else { return false }
         if row.item.offset < row.logStart {
@@ -48,7 +49,7 @@ extension FetchCall {
             examineBeyond(&row, at: place, as: role)
         } else if role == .leader, let replica = nearby?.replica(of: partition) {
             row.preferredReplica = replica
-        } else if row.item.offset < row.highWatermark {
+        } else if row.item.offset < row.end {
             return true
         } else {
             // Any other role depends on the cluster's view, which notifies nobody.

@@ -29,6 +29,7 @@ final class FetchCall {
 
     let answer: Answer
     let version: Int16
+    let isolation: Isolation
     let bytesMin: Int
     let bytesMax: Int
     let connection: KafkaConnection
@@ -57,6 +58,7 @@ final class FetchCall {
         self.connection = connection
         self.session = session
         isIncremental = request.sessionEpoch > 0
+        isolation = Isolation(level: request.isolationLevel)
         let settings = connection.settings
         // With a limit of 0 the first batch is returned all the same, as in Kafka.
         bytesMax = min(
@@ -75,7 +77,7 @@ final class FetchCall {
                 among: handlers.endpoints(
                     advertised: connection.advertised, inRack: request.rackId),
                 seenBy: handlers.brokerID)
-        session.begin(context, nearby: nearby)
+        session.begin(context, nearby: nearby, isolation: isolation)
     }
 
     /// Reads records, then answers or waits.
@@ -118,8 +120,9 @@ final class FetchCall {
     private func readCached(_ place: Int, left: Int) -> FetchedBatches? {
         let item = session.rows[place].item
         do throws(Fault) {
-            return try session.rows[place].partition?.read(
-                from: Offset(item.offset), bytesMax: min(item.bytesMax, left), mayBlock: false,
+            return try session.rows[place].partition?.readStored(
+                from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
+                mayBlock: false,
                 into: SocketMemory.source)
         } catch {
             // The reader thread repeats the read and reports the error.
@@ -160,8 +163,9 @@ final class FetchCall {
             }
             let item = rows[number].item
             do throws(Fault) {
-                let found = try partition.read(
-                    from: Offset(item.offset), bytesMax: min(item.bytesMax, left), mayBlock: true,
+                let found = try partition.readStored(
+                    from: Offset(item.offset), bytesMax: min(item.bytesMax, left),
+                    isolation: rows[number].isolation, mayBlock: true,
                     into: SocketMemory.source)
                 guard let found else { continue }
                 rows[number].take(found, left: &left, isFirst: isFirst)
@@ -230,4 +234,9 @@ final class FetchCall {
         cancel()
         connection.finish(self)
     }
+}
+
+extension Isolation {
+    /// The isolation for a level of Kafka's protocol; an unknown one shows nothing that may be aborted.
+    init(level: Int8) { self = level == 0 ? .uncommitted : .committed }
 }

@@ -36,7 +36,9 @@ struct FetchRow: Sendable {
     var fault: Fault?
     var batches: FetchedBatches?
     var highWatermark: Int64 = -1
+    var lastStable: Int64 = -1
     var logStart: Int64 = -1
+    var isolation = Isolation.uncommitted
     /// The version of the partition's state that these values are from.
     var version: UInt64 = 0
     /// Whether the result stays the same until the partition or the request changes.
@@ -53,8 +55,11 @@ struct FetchRow: Sendable {
     /// Whether more records exist than the response holds, so that waiting is pointless.
     var hasMore: Bool {
         guard let batches, !batches.isEmpty else { return isPassedOver }
-        return batches.nextOffset.rawValue < highWatermark
+        return batches.nextOffset.rawValue < end
     }
+
+    /// The offset at which the client's reads end.
+    var end: Int64 { isolation == .committed ? lastStable : highWatermark }
 
     /// Whether the client has to act on the result at once.
     var isRedirected: Bool { errorCode != .none || preferredReplica != nil }

@@ -2,6 +2,7 @@
 
 internal import BrokerRuntime
 internal import KafkaProtocol
+internal import Records
 
 /// The partitions that a client fetches, and which of them have to be visited.
 ///
@@ -23,7 +24,7 @@ final class FetchSession {
         var isForgotten = false
         var subscribed: Partition?
         /// The values that the client was last sent.
-        var said: (highWatermark: Int64, logStart: Int64) = (-1, -1)
+        var said: (highWatermark: Int64, lastStable: Int64, logStart: Int64) = (-1, -1, -1)
     }
 
     /// The limit for partitions in a session.
@@ -45,6 +46,7 @@ final class FetchSession {
     /// The scope in which the rights of the rows were checked; `nil` if they must be checked again.
     private var scope: RequestScope?
     private var nearby: NearbyReplicas?
+    private var isolation = Isolation.uncommitted
 
     init(id: Int32, items: [FetchRow.Item]) {
         self.id = id
@@ -116,11 +118,13 @@ final class FetchSession {
     func forgetRights() { scope = nil }
 
     /// Clears the results of the last request, and finds the partitions that are not known or have ended.
-    func begin(_ context: RequestContext, nearby: NearbyReplicas?) {
+    func begin(_ context: RequestContext, nearby: NearbyReplicas?, isolation: Isolation) {
         let keepsRights = scope?.noticesNewRules() == false
         if !keepsRights { scope = context.scope }
-        if !keepsRights || nearby != self.nearby { allPlaces.forEach(markDue) }
-        self.nearby = nearby
+        if !keepsRights || nearby != self.nearby || isolation != self.isolation {
+            allPlaces.forEach(markDue)
+        }
+        (self.nearby, self.isolation) = (nearby, isolation)
         collectChanges()
         for place in due {
             let known = keepsRights ? rows[place].partition : nil
@@ -165,7 +169,9 @@ final class FetchSession {
 
     private func hasNews(_ place: Int) -> Bool {
         rows[place].isRedirected || rows[place].byteCount > 0
-            || entries[place].said != (rows[place].highWatermark, rows[place].logStart)
+            || entries[place].said != (
+                rows[place].highWatermark, rows[place].lastStable, rows[place].logStart
+            )
     }
 
     /// Ends a request, and returns the rows of its response.
@@ -176,7 +182,9 @@ final class FetchSession {
         let sent = isIncremental ? due.filter(hasNews) : allPlaces
         defer { rest() }
         return sent.map { place in
-            entries[place].said = (rows[place].highWatermark, rows[place].logStart)
+            entries[place].said = (
+                rows[place].highWatermark, rows[place].lastStable, rows[place].logStart
+            )
             if rows[place].byteCount > 0 { entries[place].turn = nextTurn() }
             return rows[place]
         }

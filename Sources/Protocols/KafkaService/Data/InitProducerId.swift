@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import AccessCore
 internal import BrokerRuntime
 internal import Faults
 internal import KafkaProtocol
+internal import Participation
+internal import Records
+internal import TransactionCore
 
-/// InitProducerId: assigns an id to an idempotent producer (KIP-98).
+/// InitProducerId: assigns an id to an idempotent producer, or the next epoch to a transactional one (KIP-98).
 extension RequestHandlers {
     func initProducerId(
         _ request: InitProducerIdRequest, _ context: RequestContext
@@ -13,12 +17,25 @@ extension RequestHandlers {
         response.producerId = -1
         response.producerEpoch = -1
         if let transactionalID = request.transactionalId {
-            // Return a code that clients do not retry, since transactions are not supported.
-            response.errorCode =
-                transactionalID.isEmpty ? .invalidRequest : .transactionalIdAuthorizationFailed
-            note(
-                Refusal(response.errorCode, "transactions are not supported"), of: transactionalID,
-                context)
+            do throws(Refusal) {
+                let transaction = try transaction(transactionalID, for: .write, context)
+                let stated = ProducerIdentity(id: request.producerId, epoch: request.producerEpoch)
+                guard (stated.id < 0) == (stated.epoch < 0) else {
+                    throw Refusal(
+                        .invalidRequest, "a producer states its id and its epoch, or neither")
+                }
+                let reply = await transaction.perform {
+                    .initialize(
+                        $0, timeout: request.transactionTimeoutMs,
+                        stated: stated.id < 0 ? nil : stated)
+                }
+                if case .producer(let next) = reply {
+                    (response.producerId, response.producerEpoch) = (next.id, next.epoch)
+                }
+                response.errorCode = code(of: reply, for: transaction.id, fencedSince: 4, context)
+            } catch {
+                response.errorCode = error.code
+            }
             return response
         }
         do throws(Fault) {

@@ -122,9 +122,16 @@ extension KafkaConnection {
         data.partitionIndex = row.item.key.partition
         data.errorCode = row.errorCode
         data.highWatermark = row.highWatermark
-        data.lastStableOffset = row.highWatermark
+        data.lastStableOffset = row.lastStable
         data.logStartOffset = row.logStart
-        data.abortedTransactions = nil
+        let aborted = row.isolation == .committed ? row.batches?.abortedTransactions ?? [] : nil
+        data.abortedTransactions = aborted?.map { found in
+            var transaction = FetchResponse.AbortedTransaction()
+            (transaction.producerId, transaction.firstOffset) = (
+                found.producerID, found.firstOffset.rawValue
+            )
+            return transaction
+        }
         data.preferredReadReplica = row.preferredReplica ?? -1
         data.records = .external(count: row.byteCount)
         return data

@@ -41,7 +41,8 @@ extension RequestHandlers {
             var rows = ListOffsetsResponse.ListOffsetsTopicResponse()
             rows.name = topic.name
             for (item, partition) in zip(topic.partitions, partitions) {
-                rows.partitions.append(await row(item, in: partition))
+                rows.partitions.append(
+                    await row(item, in: partition, Isolation(level: request.isolationLevel)))
             }
             response.topics.append(rows)
         }
@@ -49,7 +50,8 @@ extension RequestHandlers {
     }
 
     private func row(
-        _ item: ListOffsetsRequest.ListOffsetsPartition, in partition: LedPartition
+        _ item: ListOffsetsRequest.ListOffsetsPartition, in partition: LedPartition,
+        _ isolation: Isolation
     ) async -> ListOffsetsResponse.ListOffsetsPartitionResponse {
         var row = ListOffsetsResponse.ListOffsetsPartitionResponse()
         row.partitionIndex = item.partitionIndex
@@ -60,7 +62,7 @@ extension RequestHandlers {
             let partition = try await partition.confirmed
             row.errorCode = FetchCall.compare(item.currentLeaderEpoch, with: partition.term)
             guard row.errorCode == .none else { return row }
-            try await find(item.timestamp, in: partition, &row)
+            try await find(item.timestamp, in: partition, isolation, &row)
         } catch {
             row.errorCode = KafkaErrorCode(error)
         }
@@ -68,26 +70,29 @@ extension RequestHandlers {
     }
 
     private func find(
-        _ timestamp: Int64, in partition: Partition,
+        _ timestamp: Int64, in partition: Partition, _ isolation: Isolation,
         _ row: inout ListOffsetsResponse.ListOffsetsPartitionResponse
     ) async throws(Fault) {
         switch timestamp {
         case Place.latest:
-            row.offset = try partition.bounds.upperBound.rawValue
+            let end = try partition.bounds.upperBound
+            row.offset = (isolation == .committed ? partition.lastStableOffset : end).rawValue
             row.leaderEpoch = Int32(clamping: partition.term.rawValue)
         case Place.earliest, Place.earliestLocal:
             let offset = try partition.bounds.lowerBound
             row.offset = offset.rawValue
             row.leaderEpoch = try await epoch(of: offset, in: partition)
         case Place.maxTimestamp:
-            guard let found = try await partition.recordWithMaxTimestamp() else { return }
+            guard let found = try await partition.recordWithMaxTimestamp(isolation: isolation)
+            else { return }
             row.offset = found.offset.rawValue
             row.timestamp = found.timestamp.rawValue
             row.leaderEpoch = try await epoch(of: found.offset, in: partition)
         case Place.latestTiered, Place.earliestPendingUpload: break
         // Any other value is a timestamp; negative ones lie before 1970.
         default:
-            let found = try await partition.find(.timestamp(Timestamp(rawValue: timestamp)))
+            let found = try await partition.find(
+                .timestamp(Timestamp(rawValue: timestamp)), isolation: isolation)
             guard let time = found.timestamp else { return }
             row.offset = found.offset.rawValue
             row.timestamp = time.rawValue

@@ -26,6 +26,8 @@ final class ProduceCall: Sendable {
         var batch: BatchBuffer
         var topic: Int
         var row: Int
+        /// `nil` outside of transactions.
+        var part: TransactionPart?
     }
 
     private struct State {
@@ -66,7 +68,9 @@ final class ProduceCall: Sendable {
         for place in first..<entries.count {
             let entry = entries[place]
             if entry.partition.onRoom(for: entry.batch.count, { onRoom(place) }) { return false }
-            group.append(entry.batch, to: entry.partition, trace: trace) { self.finish(entry, $0) }
+            group.append(entry.batch, to: entry.partition, trace: trace, as: entry.part) {
+                self.finish(entry, $0)
+            }
         }
         finishRow { _ in }
         return true
@@ -79,8 +83,21 @@ final class ProduceCall: Sendable {
                 &state.response.responses[entry.topic].partitionResponses[entry.row], with: result,
                 logStart: logStart)
             if case .failure(let fault) = result {
+                if entry.part != nil {
+                    state.response.responses[entry.topic].partitionResponses[entry.row].errorCode =
+                        code(inTransaction: fault)
+                }
                 state.refused.append(.init(place: entry.partition.name, fault: fault))
             }
+        }
+    }
+
+    private func code(inTransaction fault: Fault) -> KafkaErrorCode {
+        switch fault.code {
+        // Producers repeat the batch after this code, which says that it was not appended.
+        case .unreachable, .overloaded: .notEnoughReplicas
+        case .invalidTransactionState where version >= 11: .transactionAbortable
+        default: KafkaErrorCode(fault)
         }
     }
 
@@ -160,7 +177,8 @@ extension KafkaConnection {
         var response = ProduceResponse()
         var entries: [ProduceCall.Entry] = []
         var refused: [Refused] = []
-        let refusal = Self.refusal(of: request)
+        let transaction = Result { () throws(Refusal) in try self.transaction(of: request, context)
+        }
         response.responses.reserveCapacity(request.topicData.count)
         entries.reserveCapacity(request.topicData.reduce(0) { $0 + $1.partitionData.count })
         for topic in request.topicData {
@@ -176,17 +194,21 @@ extension KafkaConnection {
                 // The code of rows that are unanswered at the deadline.
                 row.errorCode = .requestTimedOut
                 do throws(Fault) {
-                    if let refusal { throw refusal }
+                    let part = try transaction.mapError { Fault($0.fault, $0.message) }.get()
                     let partition = try context.scope.partition(
                         topic.name, Int(item.index), for: .write)
                     let batch = try Self.batch(item.records, in: frame, version, for: partition)
                     entries.append(
                         ProduceCall.Entry(
                             partition: partition, batch: batch, topic: response.responses.count,
-                            row: rows.partitionResponses.count))
+                            row: rows.partitionResponses.count,
+                            part: BatchHeader(reading: batch.bytes).attributes.isTransactional
+                                ? part : nil))
                 } catch {
                     row.errorCode =
-                        refusal == nil ? KafkaErrorCode(error) : Self.code(ofRefused: request)
+                        if case .failure(let refusal) = transaction { refusal.code } else {
+                            KafkaErrorCode(error)
+                        }
                     row.errorMessage = error.message
                     refused.append(Refused(place: "\(topic.name)-\(item.index)", fault: error))
                 }
@@ -255,19 +277,18 @@ extension KafkaConnection {
         return BatchBuffer(copying: bytes)
     }
 
-    /// The fault that applies to all rows of a request; `nil` if it can be served.
-    private static func refusal(of request: ProduceRequest) -> Fault? {
-        if !(-1...1).contains(request.acks) {
-            return Fault(.invalidArgument, "acks is -1, 0 or 1, not \(request.acks)")
+    /// Checks the fields that apply to all rows, and returns the part of the transactional batches, if any.
+    private func transaction(of request: ProduceRequest, _ context: RequestContext) throws(Refusal)
+        -> TransactionPart?
+    {
+        guard (-1...1).contains(request.acks) else {
+            var refusal = Refusal(
+                Fault(.invalidArgument, "acks is -1, 0 or 1, not \(request.acks)"))
+            refusal.code = .invalidRequiredAcks
+            throw refusal
         }
-        if request.transactionalId?.isEmpty == false {
-            return Fault(.invalidArgument, "transactions are not supported")
-        }
-        return nil
-    }
-
-    private static func code(ofRefused request: ProduceRequest) -> KafkaErrorCode {
-        request.transactionalId?.isEmpty == false
-            ? .transactionalIdAuthorizationFailed : .invalidRequiredAcks
+        guard let id = request.transactionalId, !id.isEmpty else { return nil }
+        return .records(
+            try handlers.transaction(id, for: .write, context).id, adds: context.apiVersion >= 12)
     }
 }

@@ -2,14 +2,14 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
-/// FindCoordinator: returns the node that coordinates a group.
+/// FindCoordinator: returns the node that coordinates a group or a transactional id.
 ///
-/// Transactions and share groups have no coordinator. Their error
-/// must be a fatal one, because clients retry "not available" for ever; for transactions,
-/// librdkafka treats only authorization errors as fatal.
+/// Share groups have no coordinator. Their error is a fatal one, because clients retry "not available"
+/// for ever.
 extension RequestHandlers {
     /// The key type for groups.
     private static let groupKey: Int8 = 0
@@ -47,27 +47,38 @@ extension RequestHandlers {
         row.errorMessage = nil
         row.nodeId = -1
         row.port = -1
-        if type != Self.groupKey {
-            row.errorCode =
-                type == Self.transactionKey ? .transactionalIdAuthorizationFailed : .invalidRequest
+        if type != Self.groupKey, type != Self.transactionKey {
+            row.errorCode = .invalidRequest
             row.errorMessage =
-                "only groups have a coordinator here; transactions and share groups are not served"
+                "only groups and transactions have a coordinator; share groups are not served"
             note(Refusal(row.errorCode, row.errorMessage ?? ""), of: key, context)
             return row
         }
         do throws(Fault) {
-            let coordinator = try context.scope.coordinator(of: key, for: .describe)
-                .map { Int32(clamping: $0) }
+            let server =
+                type == Self.groupKey
+                ? try context.scope.coordinator(of: key, for: .describe)
+                : try context.scope.transaction(key, for: .describe).coordinator
+            let coordinator = server.map { Int32(clamping: $0) }
             if let endpoint = endpoints.first(where: { $0.id == coordinator }) {
                 row.nodeId = endpoint.id
                 row.host = endpoint.address.host
                 row.port = endpoint.address.port
             } else {
                 row.errorCode = .coordinatorNotAvailable
-                row.errorMessage = "the group has no coordinator at the moment"
+                row.errorMessage =
+                    type == Self.groupKey
+                    ? "the group has no coordinator at the moment"
+                    : broker.featureLevel < ClusterState.transactionsLevel
+                        ? "transactions need feature level \(ClusterState.transactionsLevel): upgrade all servers"
+                        : "the transactional id has no coordinator at the moment"
             }
         } catch {
-            row.errorCode = .groupAuthorizationFailed
+            row.errorCode =
+                error.code != .accessDenied
+                ? .invalidRequest
+                : type == Self.groupKey
+                    ? .groupAuthorizationFailed : .transactionalIdAuthorizationFailed
             row.errorMessage = error.message
         }
         return row

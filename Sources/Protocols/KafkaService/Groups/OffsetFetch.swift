@@ -10,8 +10,8 @@ internal import Records
 /// OffsetFetch: returns a group's committed offsets, or those of several groups from version 8 on.
 ///
 /// Partitions without a committed offset, and unknown ones, have the offset -1: clients then apply
-/// their reset policy. Offsets become visible only once they are durable, so all of them are
-/// stable.
+/// their reset policy. Offsets become visible only once they are durable. A client that asks for stable
+/// offsets has to wait while a transaction has pending ones (KIP-447).
 extension RequestHandlers {
     func offsetFetch(
         _ request: OffsetFetchRequest, _ context: RequestContext
@@ -28,7 +28,8 @@ extension RequestHandlers {
                     response.groups.append(refused)
                     continue
                 }
-                response.groups.append(await row(of: group, in: context.scope))
+                response.groups.append(
+                    await row(of: group, requiresStable: request.requireStable, in: context.scope))
             }
             return response
         }
@@ -36,7 +37,7 @@ extension RequestHandlers {
             of: request.groupId,
             request.topics?.map {
                 OffsetFetch.Topic(name: $0.name, partitions: $0.partitionIndexes)
-            }, in: context.scope)
+            }, requiresStable: request.requireStable, in: context.scope)
         response.errorCode = found.error
         response.topics = found.topics.map { topic in
             var row = OffsetFetchResponse.OffsetFetchResponseTopic()
@@ -49,6 +50,7 @@ extension RequestHandlers {
                 cell.metadata = partition.committed?.metadata ?? ""
                 // Version 1 has no error field for the whole response.
                 cell.errorCode = context.apiVersion < 2 ? found.error : .none
+                if partition.isUnstable { cell.errorCode = .unstableOffsetCommit }
                 if found.hidden.contains(topic.name) { cell.errorCode = .topicAuthorizationFailed }
                 return cell
             }
@@ -58,12 +60,13 @@ extension RequestHandlers {
     }
 
     private func row(
-        of group: OffsetFetchRequest.OffsetFetchRequestGroup, in scope: RequestScope
+        of group: OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool,
+        in scope: RequestScope
     ) async -> OffsetFetchResponse.OffsetFetchResponseGroup {
         let found = await committed(
             of: group.groupId,
             group.topics?.map { OffsetFetch.Topic(name: $0.name, partitions: $0.partitionIndexes) },
-            in: scope)
+            requiresStable: requiresStable, in: scope)
         var response = OffsetFetchResponse.OffsetFetchResponseGroup()
         response.groupId = group.groupId
         response.errorCode = found.error
@@ -76,6 +79,7 @@ extension RequestHandlers {
                 cell.committedOffset = partition.committed?.offset.rawValue ?? -1
                 cell.committedLeaderEpoch = partition.committed?.leaderEpoch ?? -1
                 cell.metadata = partition.committed?.metadata ?? ""
+                if partition.isUnstable { cell.errorCode = .unstableOffsetCommit }
                 if found.hidden.contains(topic.name) { cell.errorCode = .topicAuthorizationFailed }
                 return cell
             }
@@ -95,7 +99,8 @@ extension RequestHandlers {
 
     /// The committed offsets of the requested partitions; with `nil`, of all that have some.
     private func committed(
-        of group: String, _ topics: [OffsetFetch.Topic]?, in scope: RequestScope
+        of group: String, _ topics: [OffsetFetch.Topic]?, requiresStable: Bool,
+        in scope: RequestScope
     ) async -> Committed {
         func failed(_ error: KafkaErrorCode) -> Committed {
             Committed(error: error, topics: (topics ?? []).map(Self.withoutOffsets))
@@ -111,7 +116,9 @@ extension RequestHandlers {
         }
         let names = Set(hidden.map(\.name))
         let asked = topics?.filter { !names.contains($0.name) }
-        let answer = await groups.offsetFetch(OffsetFetch(groupID: group, topics: asked))
+        var fetch = OffsetFetch(groupID: group, topics: asked)
+        fetch.requiresStable = requiresStable
+        let answer = await groups.offsetFetch(fetch)
         if let error = answer.error {
             // Consumers before Kafka 3.9 fail if this response says "not available".
             return failed(
@@ -122,12 +129,14 @@ extension RequestHandlers {
             let name = found[topic].name
             for row in found[topic].rows.indices {
                 guard let committed = found[topic].rows[row].committed,
-                    !groups.isCurrent(committed, name)
+                    found[topic].rows[row].isUnstable || !groups.isCurrent(committed, name)
                 else { continue }
                 found[topic].rows[row].committed = nil
             }
             // A request for all offsets returns no rows without one.
-            if topics == nil { found[topic].rows.removeAll { $0.committed == nil } }
+            if topics == nil {
+                found[topic].rows.removeAll { $0.committed == nil && !$0.isUnstable }
+            }
         }
         if topics == nil {
             found.removeAll { topic in

@@ -50,7 +50,7 @@ extension KafkaConnection {
                 let context = RequestContext(
                     apiVersion: start.apiVersion, clientID: header.clientID,
                     scope: handlers.broker.scope(of: caller, request: key.name, trace: trace),
-                    advertised: advertised, isPrivate: isPrivate)
+                    advertised: advertised, isPrivate: isPrivate, connection: identity)
                 try route.serve(self, &reader, bytes, key, context, answer)
             } catch {
                 close(because: "\(what) cannot be read: \(error)")

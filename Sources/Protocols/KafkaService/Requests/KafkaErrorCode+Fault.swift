@@ -27,6 +27,8 @@ extension KafkaErrorCode {
         case .groupNotEmpty: self = .nonEmptyGroup
         case .invalidGroup: self = .invalidGroupId
         case .userNotFound: self = .resourceNotFound
+        case .transactionNotFound: self = .invalidProducerIdMapping
+        case .invalidTransactionState: self = .invalidTxnState
         // Handlers of other resources than topics replace the code.
         case .accessDenied: self = .topicAuthorizationFailed
         case .notAuthenticated: self = .saslAuthenticationFailed

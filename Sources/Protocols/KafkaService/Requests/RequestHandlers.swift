@@ -6,6 +6,7 @@ internal import Faults
 internal import KafkaProtocol
 public import Logging
 internal import Meters
+internal import TransactionCore
 
 /// The handlers of requests: one asynchronous function per kind, in a file of its name.
 ///
@@ -90,6 +91,8 @@ struct RequestContext: Sendable {
     var advertised: KafkaSettings.Address
     /// Whether nobody on the network can read the request.
     var isPrivate = false
+    /// The connection that the request came on.
+    var connection = ClientConnection(id: 0, acceptTime: .min)
 
     /// The address that the client connected from.
     var clientHost: String { scope.caller.host }

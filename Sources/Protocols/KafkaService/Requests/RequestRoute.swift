@@ -34,6 +34,14 @@ struct RequestRoute: Sendable {
         case .offsetForLeaderEpoch: task { $0.offsetForLeaderEpoch }
         // Idempotent producers ask for nothing else before they have an id.
         case .initProducerId: task({ $0.initProducerId }, isHelpless: { $0.errorCode != .none })
+        case .addPartitionsToTxn: task { $0.addPartitionsToTxn }
+        case .addOffsetsToTxn: task { $0.addOffsetsToTxn }
+        case .txnOffsetCommit: task(bytesMax: 8 << 20) { $0.txnOffsetCommit }
+        case .endTxn: endTxn
+        case .describeTransactions: task { $0.describeTransactions }
+        case .listTransactions: task { $0.listTransactions }
+        case .describeProducers: task { $0.describeProducers }
+        case .writeTxnMarkers: task { $0.writeTxnMarkers }
 
         case .findCoordinator: task({ $0.findCoordinator }, isHelpless: { $0.lacksCoordinators })
         case .joinGroup:
@@ -93,6 +101,25 @@ struct RequestRoute: Sendable {
             connection, reader, _, _, context, answer throws(KafkaDecodingError) in
             let request = try FetchRequest(from: &reader, version: context.apiVersion)
             connection.fetch(request, context, answer: answer)
+        }
+    }
+
+    /// A request like those of ``task(bytesMax:_:isHelpless:onStart:)`` that may close its connection.
+    private static var endTxn: Self {
+        Self(bytesMax: defaultBytesMax) {
+            connection, reader, _, key, context, answer throws(KafkaDecodingError) in
+            let request = try EndTxnRequest(from: &reader, version: context.apiVersion)
+            // Unstructured, for the same reason.
+            Task { [handlers = connection.handlers] in
+                guard let response = await handlers.endTxn(request, context) else {
+                    return answer.send {
+                        .close(
+                            "EndTxn came on a connection that is older than its transaction; the client repeats it"
+                        )
+                    }
+                }
+                answer.send(response, key, context.apiVersion)
+            }
         }
     }
 

@@ -27,6 +27,53 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
+/// The records of transactions that a reader sees. No reader gets the markers that end transactions,
+/// so offsets have gaps.
+public nonisolated enum Cordwood_V1_Isolation: SwiftProtobuf.Enum, Swift.CaseIterable {
+  public typealias RawValue = Int
+
+  /// The same as ISOLATION_COMMITTED.
+  case unspecified // = 0
+
+  /// No aborted records. A partition ends at its last stable offset: the first record of its earliest
+  /// open transaction.
+  case committed // = 1
+
+  /// Also the records of open and aborted transactions.
+  case uncommitted // = 2
+  case UNRECOGNIZED(Int)
+
+  public init() {
+    self = .unspecified
+  }
+
+  public init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .unspecified
+    case 1: self = .committed
+    case 2: self = .uncommitted
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  public var rawValue: Int {
+    switch self {
+    case .unspecified: return 0
+    case .committed: return 1
+    case .uncommitted: return 2
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  public static let allCases: [Cordwood_V1_Isolation] = [
+    .unspecified,
+    .committed,
+    .uncommitted,
+  ]
+
+}
+
 /// A batch to append.
 public nonisolated struct Cordwood_V1_ProduceRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -153,6 +200,9 @@ public nonisolated struct Cordwood_V1_ConsumeRequest: Sendable {
 
   /// Whether to send batches as stored instead of single records.
   public var encoded: Bool = false
+
+  /// The records of transactions to send.
+  public var isolation: Cordwood_V1_Isolation = .unspecified
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -290,11 +340,17 @@ public nonisolated struct Cordwood_V1_ConsumeResponse: Sendable {
   /// contain records before the start position; clients skip them.
   public var encodedBatches: Data = Data()
 
-  /// The offset to continue from.
+  /// The offset to continue from. A message without records moves it past offsets that have none for
+  /// this reader.
   public var nextOffset: Int64 = 0
 
-  /// The high watermark at the time of the read: the offset after the last committed record.
+  /// The end of the partition for the request's isolation, at the time of the read: the last stable
+  /// offset, or `uncommitted_end`.
   public var highWatermark: Int64 = 0
+
+  /// The offset after the last replicated record, those of open transactions included. 0 from an
+  /// earlier release.
+  public var uncommittedEnd: Int64 = 0
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -311,6 +367,9 @@ public nonisolated struct Cordwood_V1_ListOffsetsRequest: Sendable {
 
   /// The positions to find.
   public var positions: [Cordwood_V1_StartPosition] = []
+
+  /// The kind of reader, which decides where a partition ends.
+  public var isolation: Cordwood_V1_Isolation = .unspecified
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -363,8 +422,13 @@ public nonisolated struct Cordwood_V1_OffsetResult: Sendable {
   /// The first offset that is available.
   public var logStartOffset: Int64 = 0
 
-  /// The high watermark: the offset after the last committed record.
+  /// The end of the partition for the request's isolation: the last stable offset, or
+  /// `uncommitted_end`.
   public var highWatermark: Int64 = 0
+
+  /// The offset after the last replicated record, those of open transactions included. 0 from an
+  /// earlier release.
+  public var uncommittedEnd: Int64 = 0
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -377,6 +441,10 @@ public nonisolated struct Cordwood_V1_OffsetResult: Sendable {
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "cordwood.v1"
+
+nonisolated extension Cordwood_V1_Isolation: SwiftProtobuf._ProtoNameProviding {
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ISOLATION_UNSPECIFIED\0\u{1}ISOLATION_COMMITTED\0\u{1}ISOLATION_UNCOMMITTED\0")
+}
 
 nonisolated extension Cordwood_V1_ProduceRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ProduceRequest"
@@ -552,7 +620,7 @@ nonisolated extension Cordwood_V1_ProduceStreamResponse: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_ConsumeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ConsumeRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0\u{1}follow\0\u{3}message_bytes_max\0\u{1}encoded\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0\u{1}follow\0\u{3}message_bytes_max\0\u{1}encoded\0\u{1}isolation\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -564,6 +632,7 @@ nonisolated extension Cordwood_V1_ConsumeRequest: SwiftProtobuf.Message, SwiftPr
       case 2: try { try decoder.decodeSingularBoolField(value: &self.follow) }()
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.messageBytesMax) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.encoded) }()
+      case 5: try { try decoder.decodeSingularEnumField(value: &self.isolation) }()
       default: break
       }
     }
@@ -582,6 +651,9 @@ nonisolated extension Cordwood_V1_ConsumeRequest: SwiftProtobuf.Message, SwiftPr
     if self.encoded != false {
       try visitor.visitSingularBoolField(value: self.encoded, fieldNumber: 4)
     }
+    if self.isolation != .unspecified {
+      try visitor.visitSingularEnumField(value: self.isolation, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -590,6 +662,7 @@ nonisolated extension Cordwood_V1_ConsumeRequest: SwiftProtobuf.Message, SwiftPr
     if lhs.follow != rhs.follow {return false}
     if lhs.messageBytesMax != rhs.messageBytesMax {return false}
     if lhs.encoded != rhs.encoded {return false}
+    if lhs.isolation != rhs.isolation {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -743,7 +816,7 @@ nonisolated extension Cordwood_V1_Latest: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension Cordwood_V1_ConsumeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ConsumeResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}records\0\u{3}encoded_batches\0\u{3}next_offset\0\u{3}high_watermark\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}records\0\u{3}encoded_batches\0\u{3}next_offset\0\u{3}high_watermark\0\u{3}uncommitted_end\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -756,6 +829,7 @@ nonisolated extension Cordwood_V1_ConsumeResponse: SwiftProtobuf.Message, SwiftP
       case 3: try { try decoder.decodeSingularBytesField(value: &self.encodedBatches) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.nextOffset) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.highWatermark) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.uncommittedEnd) }()
       default: break
       }
     }
@@ -781,6 +855,9 @@ nonisolated extension Cordwood_V1_ConsumeResponse: SwiftProtobuf.Message, SwiftP
     if self.highWatermark != 0 {
       try visitor.visitSingularInt64Field(value: self.highWatermark, fieldNumber: 5)
     }
+    if self.uncommittedEnd != 0 {
+      try visitor.visitSingularInt64Field(value: self.uncommittedEnd, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -790,6 +867,7 @@ nonisolated extension Cordwood_V1_ConsumeResponse: SwiftProtobuf.Message, SwiftP
     if lhs.encodedBatches != rhs.encodedBatches {return false}
     if lhs.nextOffset != rhs.nextOffset {return false}
     if lhs.highWatermark != rhs.highWatermark {return false}
+    if lhs.uncommittedEnd != rhs.uncommittedEnd {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -797,7 +875,7 @@ nonisolated extension Cordwood_V1_ConsumeResponse: SwiftProtobuf.Message, SwiftP
 
 nonisolated extension Cordwood_V1_ListOffsetsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListOffsetsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0\u{1}isolation\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -806,6 +884,7 @@ nonisolated extension Cordwood_V1_ListOffsetsRequest: SwiftProtobuf.Message, Swi
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.positions) }()
+      case 2: try { try decoder.decodeSingularEnumField(value: &self.isolation) }()
       default: break
       }
     }
@@ -815,11 +894,15 @@ nonisolated extension Cordwood_V1_ListOffsetsRequest: SwiftProtobuf.Message, Swi
     if !self.positions.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.positions, fieldNumber: 1)
     }
+    if self.isolation != .unspecified {
+      try visitor.visitSingularEnumField(value: self.isolation, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListOffsetsRequest, rhs: Cordwood_V1_ListOffsetsRequest) -> Bool {
     if lhs.positions != rhs.positions {return false}
+    if lhs.isolation != rhs.isolation {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -857,7 +940,7 @@ nonisolated extension Cordwood_V1_ListOffsetsResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_OffsetResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".OffsetResult"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}offset\0\u{3}timestamp_ms\0\u{3}log_start_offset\0\u{3}high_watermark\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}offset\0\u{3}timestamp_ms\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}uncommitted_end\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -870,6 +953,7 @@ nonisolated extension Cordwood_V1_OffsetResult: SwiftProtobuf.Message, SwiftProt
       case 3: try { try decoder.decodeSingularInt64Field(value: &self._timestampMs) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.logStartOffset) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.highWatermark) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.uncommittedEnd) }()
       default: break
       }
     }
@@ -895,6 +979,9 @@ nonisolated extension Cordwood_V1_OffsetResult: SwiftProtobuf.Message, SwiftProt
     if self.highWatermark != 0 {
       try visitor.visitSingularInt64Field(value: self.highWatermark, fieldNumber: 5)
     }
+    if self.uncommittedEnd != 0 {
+      try visitor.visitSingularInt64Field(value: self.uncommittedEnd, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -904,6 +991,7 @@ nonisolated extension Cordwood_V1_OffsetResult: SwiftProtobuf.Message, SwiftProt
     if lhs._timestampMs != rhs._timestampMs {return false}
     if lhs.logStartOffset != rhs.logStartOffset {return false}
     if lhs.highWatermark != rhs.highWatermark {return false}
+    if lhs.uncommittedEnd != rhs.uncommittedEnd {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -205,7 +205,11 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
     ) async throws -> ServerDescription? {
         do throws(Fault) {
             let bounds = try partition.bounds
-            if let offset = Int64(exactly: wanted), bounds.contains(Offset(offset)) { return nil }
+            if let offset = Int64(exactly: wanted), bounds.contains(Offset(offset)),
+                Offset(offset) < partition.lastStableOffset
+            {
+                return nil
+            }
         } catch {
             // Reading says what else is wrong.
             guard error.code == .notLeader else { return nil }
@@ -275,7 +279,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
 
     private func outOfRange(_ wanted: UInt64, _ partition: Partition) -> Fault {
         let first = partition.logStartOffset.rawValue
-        let next = max(first, partition.highWatermark.rawValue)
+        let next = max(first, partition.lastStableOffset.rawValue)
         return Fault(
             .offsetOutOfRange,
             "there is no record at offset \(wanted): the log holds \(first)..<\(next)",

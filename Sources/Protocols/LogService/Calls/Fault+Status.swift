@@ -16,7 +16,8 @@ extension ErrorCode {
         case .invalidArgument, .invalidTopicName, .invalidPartitionCount, .batchTooLarge,
             .invalidBatch, .unsupportedCompression, .invalidGroup, .invalidSetting, .unknownSetting:
             .invalidArgument
-        case .topicNotFound, .partitionNotFound, .groupNotFound, .memberNotFound, .userNotFound:
+        case .topicNotFound, .partitionNotFound, .groupNotFound, .memberNotFound, .userNotFound,
+            .transactionNotFound:
             .notFound
         case .topicExists: .alreadyExists
         case .accessDenied: .permissionDenied
@@ -24,7 +25,8 @@ extension ErrorCode {
         case .offsetOutOfRange: .outOfRange
         case .diskFull, .overloaded: .resourceExhausted
         case .dataLoss, .corruptBatch: .dataLoss
-        case .outOfOrderSequence, .invalidProducerEpoch, .groupNotEmpty, .partitionReadOnly,
+        case .outOfOrderSequence, .invalidProducerEpoch, .invalidTransactionState, .groupNotEmpty,
+            .partitionReadOnly,
             .dataDirectoryLocked, .dataDirectoryUnusable,
             .unsupportedFormat, .gossipNotRunning, .gossipNotEncrypted,
             .keysDiffer:

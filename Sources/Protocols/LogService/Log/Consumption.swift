@@ -64,7 +64,8 @@ struct Consumption: Sendable {
         while !cursor.isDone {
             if try await send(&cursor) { continue }
             guard isFollowing else { return }
-            try await cursor.partition.waitForRecords(beyond: cursor.next)
+            try await cursor.partition.waitForRecords(
+                beyond: cursor.next, isolation: cursor.isolation)
         }
     }
 
@@ -95,11 +96,11 @@ struct Consumption: Sendable {
                     turns.append(turn)
                     continue
                 }
-                let partition = cursors[turn].partition
-                let next = cursors[turn].next
+                let cursor = cursors[turn]
                 group.addTask {
                     do {
-                        try await partition.waitForRecords(beyond: next)
+                        try await cursor.partition.waitForRecords(
+                            beyond: cursor.next, isolation: cursor.isolation)
                         arrivals.send(.success(turn))
                     } catch {
                         arrivals.send(.failure(error))
@@ -114,16 +115,18 @@ struct Consumption: Sendable {
     /// - Returns: Whether the partition had any.
     private func send(_ cursor: inout PartitionCursor) async throws -> Bool {
         try await usage.pause(scope.caller, .consumedBytes)
-        let fetched = try await cursor.partition.read(from: cursor.next, bytesMax: bytesMax)
+        let fetched = try await cursor.partition.read(
+            from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation)
         // The access rules may have changed while the consumer waited.
         try scope.require(.read, on: Resource(.topic, cursor.partition.topic))
         let end = cursor.end.map { min($0, fetched.nextOffset) } ?? fetched.nextOffset
         var response = Cordwood_V1_ConsumeResponse()
         response.partition = cursor.message
         response.highWatermark = fetched.highWatermark.rawValue
+        response.uncommittedEnd = fetched.uncommittedEnd.rawValue
         guard !fetched.isEmpty else {
             if cursor.next < end {
-                // The last records are lost. The client would ask for them again and again.
+                // The last offsets are markers, aborted or lost. The client would wait for them for ever.
                 response.nextOffset = end.rawValue
                 try await writer.write(response)
             }
@@ -151,7 +154,7 @@ struct Consumption: Sendable {
 
     /// Decodes the records into messages of about ``bytesMax``.
     ///
-    /// Returns at least one message, which moves the consumer past control batches without records.
+    /// Returns at least one message, which moves the consumer past batches without records.
     private func decoded(
         _ fetched: FetchedBatches, of cursor: PartitionCursor, to end: Offset,
         as empty: Cordwood_V1_ConsumeResponse

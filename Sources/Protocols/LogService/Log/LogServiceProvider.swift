@@ -74,7 +74,8 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
             let bytesMax = try messageBytesMax(message)
             let scope = serviceContext.scope(of: request.metadata, context)
             let positions = try StartPositions(
-                message.positions, serviceContext, in: scope, for: .read)
+                message.positions, isolation: message.isolation, serviceContext, in: scope,
+                for: .read)
             let parts = try positions.byLeader(for: request.metadata)
             if parts.count == 1, let leader = parts[0].leader {
                 return serviceContext.relay.passStream(request, context, in: scope, to: leader)
@@ -109,7 +110,8 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
         try await withStatus {
             let scope = serviceContext.scope(of: request.metadata, context)
             let positions = try StartPositions(
-                request.message.positions, serviceContext, in: scope, for: .describe,
+                request.message.positions, isolation: request.message.isolation, serviceContext,
+                in: scope, for: .describe,
                 mayRepeat: true)
             let parts = try positions.byLeader(for: request.metadata)
             guard parts.count == 1 else {

@@ -22,6 +22,7 @@ struct StartPositions: Sendable {
 
     private let broker: GuardedBroker
     private var positions: [Position] = []
+    private let isolation: Isolation
 
     /// Validates the positions, and finds their partitions.
     ///
@@ -29,10 +30,12 @@ struct StartPositions: Sendable {
     ///   - operation: The operation that the request needs a right for.
     ///   - mayRepeat: Whether a partition may appear more than once.
     init(
-        _ messages: [Cordwood_V1_StartPosition], _ serviceContext: ServiceContext,
+        _ messages: [Cordwood_V1_StartPosition], isolation: Cordwood_V1_Isolation,
+        _ serviceContext: ServiceContext,
         in scope: RequestScope, for operation: Operation, mayRepeat: Bool = false
     ) throws(Fault) {
         broker = serviceContext.broker
+        self.isolation = try Isolation(isolation)
         let limit = serviceContext.settings.positionsMax
         guard !messages.isEmpty else {
             throw Fault(.invalidArgument, "the request names no partition")
@@ -116,10 +119,11 @@ struct StartPositions: Sendable {
     func cursors(follow: Bool) async throws(Fault) -> [PartitionCursor] {
         var cursors: [PartitionCursor] = []
         for position in positions {
-            let found = try await position.partition.find(position.query)
+            let found = try await position.partition.find(position.query, isolation: isolation)
             cursors.append(
                 PartitionCursor(
-                    message: position.message, partition: position.partition, next: found.offset,
+                    message: position.message, partition: position.partition, isolation: isolation,
+                    next: found.offset,
                     end: follow ? nil : found.highWatermark))
         }
         return cursors
@@ -129,13 +133,14 @@ struct StartPositions: Sendable {
     func list() async throws(Fault) -> Cordwood_V1_ListOffsetsResponse {
         var response = Cordwood_V1_ListOffsetsResponse()
         for position in positions {
-            let found = try await position.partition.find(position.query)
+            let found = try await position.partition.find(position.query, isolation: isolation)
             var result = Cordwood_V1_OffsetResult()
             result.partition = position.message
             result.offset = found.offset.rawValue
             if let timestamp = found.timestamp { result.timestampMs = timestamp.rawValue }
             result.logStartOffset = found.logStartOffset.rawValue
             result.highWatermark = found.highWatermark.rawValue
+            result.uncommittedEnd = found.uncommittedEnd.rawValue
             response.results.append(result)
         }
         return response
@@ -169,6 +174,7 @@ struct StartPositions: Sendable {
 struct PartitionCursor: Sendable {
     let message: Cordwood_V1_TopicPartition
     let partition: Partition
+    let isolation: Isolation
     /// The next offset to read.
     var next: Offset
     /// The end offset; `nil` when following.

@@ -23,7 +23,8 @@ struct RecordRoutes: Sendable {
     /// Reads at most `limit` records of a partition from a position on.
     func page(_ request: Request, _ context: AdminContext) async throws -> Response {
         let query = try Query(
-            request, allowed: ["partition", "offset", "timestamp_ms", "last", "limit"])
+            request, allowed: ["partition", "offset", "timestamp_ms", "last", "limit", "isolation"])
+        let isolation = try query.isolation()
         let limit = Int(try query.number("limit") ?? Int64(Self.limitDefault))
         guard (1...Self.limitMax).contains(limit) else {
             throw Fault(.invalidArgument, "limit is 1 to \(Self.limitMax), not \(limit)")
@@ -42,7 +43,10 @@ struct RecordRoutes: Sendable {
         }
         let found = Mutex(Cordwood_V1_ConsumeResponse())
         try await services.read(
-            Route.consume, Cordwood_V1_ConsumeRequest.with { $0.positions = [position] },
+            Route.consume,
+            Cordwood_V1_ConsumeRequest.with {
+                ($0.positions, $0.isolation) = ([position], isolation)
+            },
             for: context.caller
         ) { (message: Cordwood_V1_ConsumeResponse) in
             found.withLock { found in
@@ -58,28 +62,40 @@ struct RecordRoutes: Sendable {
         var page = found.withLock { $0 }
         if !page.hasPartition {
             // No records from there on; the bounds tell where there are some.
-            page = try await end(of: position, for: context.caller)
+            page = try await end(of: position, isolation, for: context.caller)
         }
         return .json(try MessageJSON.text(of: page))
     }
 
     /// A page without records, with the bounds of the partition.
     private func end(
-        of position: Cordwood_V1_StartPosition, for caller: Caller
+        of position: Cordwood_V1_StartPosition, _ isolation: Cordwood_V1_Isolation,
+        for caller: Caller
     ) async throws -> Cordwood_V1_ConsumeResponse {
-        let found: Cordwood_V1_ListOffsetsResponse = try await services.call(
-            Route.listOffsets, Cordwood_V1_ListOffsetsRequest.with { $0.positions = [position] },
-            for: caller)
+        let found = try await find([position], isolation, for: caller)
         return .with {
             $0.partition = position.partition
             $0.nextOffset = found.results.first?.offset ?? 0
             $0.highWatermark = found.results.first?.highWatermark ?? 0
+            $0.uncommittedEnd = found.results.first?.uncommittedEnd ?? 0
         }
+    }
+
+    private func find(
+        _ positions: [Cordwood_V1_StartPosition], _ isolation: Cordwood_V1_Isolation,
+        for caller: Caller
+    ) async throws -> Cordwood_V1_ListOffsetsResponse {
+        try await services.call(
+            Route.listOffsets,
+            Cordwood_V1_ListOffsetsRequest.with {
+                ($0.positions, $0.isolation) = (positions, isolation)
+            },
+            for: caller)
     }
 
     /// Finds the offset of a time, or the end of a partition.
     func offsets(_ request: Request, _ context: AdminContext) async throws -> Response {
-        let query = try Query(request, allowed: ["partition", "timestamp_ms"])
+        let query = try Query(request, allowed: ["partition", "timestamp_ms", "isolation"])
         var position = Cordwood_V1_StartPosition()
         position.partition.topic = context.parameter("topic")
         position.partition.partition = Int32(clamping: try query.number("partition") ?? 0)
@@ -88,9 +104,7 @@ struct RecordRoutes: Sendable {
         } else {
             position.latest = .init()
         }
-        let found: Cordwood_V1_ListOffsetsResponse = try await services.call(
-            Route.listOffsets, Cordwood_V1_ListOffsetsRequest.with { $0.positions = [position] },
-            for: context.caller)
+        let found = try await find([position], query.isolation(), for: context.caller)
         return .json(try MessageJSON.text(of: found))
     }
 
@@ -101,10 +115,12 @@ struct RecordRoutes: Sendable {
     /// The id of an event has the next offset of every partition, so that a browser goes on where its
     /// connection broke. A slow client slows the reading down: nothing is left out.
     func tail(_ request: Request, _ context: AdminContext) async throws -> Response {
-        let query = try Query(request, allowed: ["partition", "from"])
+        let query = try Query(request, allowed: ["partition", "from", "isolation"])
+        let isolation = try query.isolation()
         let start = request.headers[.lastEventID] ?? query.text("from")
         let offsets = try await offsets(
             of: context.parameter("topic"), only: try query.number("partition"), from: start,
+            isolation,
             for: context.caller)
         let topic = context.parameter("topic")
         let (services, caller, channel) = (services, context.caller, context.channel)
@@ -119,7 +135,7 @@ struct RecordRoutes: Sendable {
                     group.addTask {
                         do {
                             try await services.read(
-                                Route.consume, Self.request(topic, offsets), for: caller
+                                Route.consume, Self.request(topic, offsets, isolation), for: caller
                             ) { message in
                                 await events.send(message)
                                 return true
@@ -157,10 +173,11 @@ struct RecordRoutes: Sendable {
     }
 
     private static func request(
-        _ topic: String, _ offsets: [Int32: Int64]
+        _ topic: String, _ offsets: [Int32: Int64], _ isolation: Cordwood_V1_Isolation
     ) -> Cordwood_V1_ConsumeRequest {
         .with { request in
             request.follow = true
+            request.isolation = isolation
             request.positions = offsets.sorted { $0.key < $1.key }.map { partition, offset in
                 .with {
                     $0.partition.topic = topic
@@ -185,7 +202,8 @@ struct RecordRoutes: Sendable {
 
     /// The offsets to begin at: those that the client names, and the ends of the other partitions.
     private func offsets(
-        of topic: String, only partition: Int64?, from start: String?, for caller: Caller
+        of topic: String, only partition: Int64?, from start: String?,
+        _ isolation: Cordwood_V1_Isolation, for caller: Caller
     ) async throws -> [Int32: Int64] {
         var offsets: [Int32: Int64] = [:]
         for part in (start ?? "").split(separator: ",") {
@@ -200,8 +218,20 @@ struct RecordRoutes: Sendable {
         let described: Cordwood_V1_DescribeTopicResponse = try await services.call(
             Cordwood_V1_TopicService.Method.DescribeTopic.descriptor,
             Cordwood_V1_DescribeTopicRequest.with { $0.name = topic }, for: caller)
-        for found in described.partitions where offsets[found.number] == nil {
-            offsets[found.number] = max(0, found.highWatermark)
+        // The description has high watermarks, which lie after the records of open transactions.
+        let ends = described.partitions.map(\.number)
+            .filter { offsets[$0] == nil && (partition ?? Int64($0)) == Int64($0) }
+            .map { number in
+                Cordwood_V1_StartPosition.with {
+                    $0.partition.topic = topic
+                    $0.partition.partition = number
+                    $0.latest = .init()
+                }
+            }
+        if !ends.isEmpty {
+            for found in try await find(ends, isolation, for: caller).results {
+                offsets[found.partition.partition] = found.offset
+            }
         }
         return partition.map { wanted in offsets.filter { $0.key == wanted } } ?? offsets
     }
@@ -221,6 +251,15 @@ private struct Query {
     }
 
     func text(_ name: String) -> String? { fields.first { $0.name == name }?.value }
+
+    func isolation() throws(Fault) -> Cordwood_V1_Isolation {
+        switch text("isolation") ?? "committed" {
+        case "committed": return .committed
+        case "uncommitted": return .uncommitted
+        case let other:
+            throw Fault(.invalidArgument, "isolation is committed or uncommitted, not '\(other)'")
+        }
+    }
 
     func number(_ name: String) throws(Fault) -> Int64? {
         guard let text = text(name) else { return nil }

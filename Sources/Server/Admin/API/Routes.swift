@@ -11,9 +11,10 @@ extension Route {
     private typealias Members = Cordwood_V1_MemberService.Method
     private typealias Telemetry = Cordwood_V1_TelemetryService.Method
     private typealias Topics = Cordwood_V1_TopicService.Method
+    private typealias Transactions = Cordwood_V1_TransactionService.Method
 
     /// The paths below `/api/v1` that are methods of the gRPC services.
-    static let all: [Route] = cluster + topics + groups + access + telemetry
+    static let all: [Route] = cluster + topics + groups + transactions + access + telemetry
 
     private static let cluster: [Route] = [
         Route(
@@ -67,6 +68,19 @@ extension Route {
         Route(
             .get, "/groups/{group}", Groups.DescribeGroup.descriptor,
             Groups.DescribeGroup.Input.self, Groups.DescribeGroup.Output.self),
+    ]
+
+    private static let transactions: [Route] = [
+        Route(
+            .get, "/transactions", Transactions.ListTransactions.descriptor,
+            Transactions.ListTransactions.Input.self, Transactions.ListTransactions.Output.self),
+        Route(
+            .get, "/transactions/{id}", Transactions.DescribeTransaction.descriptor,
+            Transactions.DescribeTransaction.Input.self,
+            Transactions.DescribeTransaction.Output.self),
+        Route(
+            .post, "/transactions/{id}/abort", Transactions.AbortTransaction.descriptor,
+            Transactions.AbortTransaction.Input.self, Transactions.AbortTransaction.Output.self),
     ]
 
     private static let access: [Route] = [

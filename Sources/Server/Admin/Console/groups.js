@@ -6,6 +6,7 @@ import { Sparkline, TimeChart } from "./charts.js";
 import { live, Track, watch } from "./figures.js";
 import { count, number, span } from "./format.js";
 import { h, Part, part, Rows, say, searchField, table } from "./dom.js";
+import { transactions } from "./transactions.js";
 
 /** Pages of the list of groups that are asked for. */
 const PAGES_MAX = 50;
@@ -73,7 +74,7 @@ export function groups(view, { signal }) {
   const content = new Part("Groups", { class: "page" });
   content.heading.replaceWith(h("h1", "Groups"));
   content.body.append(h("div.tools", search), list.node, rows.more);
-  view.append(content.node);
+  view.append(content.node, transactions(signal));
   const show = () => {
     const words = search.value.toLowerCase();
     const found = known.filter((group) => group.name.toLowerCase().includes(words));

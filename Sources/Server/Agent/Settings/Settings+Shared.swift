@@ -19,6 +19,7 @@ extension Settings {
             // The status names the missing listener. The server still coordinates groups.
             return values.filter {
                 !$0.name.hasPrefix("kafka.") || $0.name.hasPrefix("kafka.groups.")
+                    || $0.name.hasPrefix("kafka.transactions.")
             }
         }
         // A Kafka client uses one protocol for all servers; `optional` suits both.

@@ -7,6 +7,7 @@ internal import GroupCore
 public import Logging
 public import Sasl
 public import Telemetry
+internal import TransactionCore
 
 /// All settings of a node, with their defaults.
 ///
@@ -168,6 +169,12 @@ public struct KafkaServiceSettings: Sendable, Equatable {
     public var groupJoinDelay: Int64 = 500
     /// The most members of a group.
     public var groupMembers = 1000
+    /// The longest timeout of a transaction, in milliseconds.
+    public var transactionTimeoutMax = TransactionSettings().timeoutMax
+    /// The milliseconds for which an idle transactional id is kept.
+    public var transactionalIDRetention = TransactionSettings().idleRetention
+    /// The most transactional ids of a coordinator.
+    public var transactionalIDs = TransactionSettings().idsMax
     /// How long the offsets of a group without members are kept, in milliseconds; -1 for as long as
     /// their topic.
     public var offsetRetention: Int64 = -1
@@ -283,6 +290,9 @@ extension Settings {
         broker.groups.sessionTimeoutMax = kafka.groupSessionMax
         broker.groups.initialRebalanceDelay = kafka.groupJoinDelay
         broker.groups.membersMax = kafka.groupMembers
+        broker.transactions.timeoutMax = kafka.transactionTimeoutMax
+        broker.transactions.idleRetention = kafka.transactionalIDRetention
+        broker.transactions.idsMax = kafka.transactionalIDs
         broker.groups.offsetRetention = kafka.offsetRetention < 0 ? nil : kafka.offsetRetention
         broker.verifyReads = disk.verifiesReads
         broker.replaceAfterMilliseconds = replaceAfter.milliseconds

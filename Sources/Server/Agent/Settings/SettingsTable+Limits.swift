@@ -91,6 +91,26 @@ extension SettingsTable {
                 long as their topic.
                 """
         ).shared,
+        .milliseconds(
+            "kafka.transactions.timeout_max", \.kafka.transactionTimeoutMax, in: 1000...86_400_000,
+            isEndless: false,
+            about: """
+                The longest `transaction.timeout.ms` that a producer may ask for. An open transaction \
+                holds up the readers of committed records for that long.
+                """
+        ).shared,
+        .milliseconds(
+            "kafka.transactions.id_retention", \.kafka.transactionalIDRetention,
+            in: 1000...(3650 * 86_400_000), isEndless: false,
+            about: "How long a transactional id is kept after its last transaction."
+        ).shared,
+        .count(
+            "kafka.transactions.ids", \.kafka.transactionalIDs, in: 1...10_000_000,
+            about: """
+                Transactional ids of one coordinator; a cluster has eight coordinators, a standalone \
+                server one. A producer with a further id is refused.
+                """
+        ).shared,
     ]
 
     /// Limits for clients.

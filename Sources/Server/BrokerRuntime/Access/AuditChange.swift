@@ -140,6 +140,14 @@ public struct AuditChange: Sendable {
                 : "delete records of partition \(partition) before offset \(offset)")
     }
 
+    /// Aborts the open transaction of a transactional id.
+    public static let abortTransaction = AuditChange("abort the open transaction")
+
+    /// Aborts the transaction that a producer has open in a partition.
+    public static func abortTransaction(ofProducer id: Int64, in partition: String) -> AuditChange {
+        AuditChange("abort the transaction of producer \(id) in \(partition)")
+    }
+
     /// Moves partitions to other servers; `nil` cancels a move.
     public static func movePartitions(
         _ moves: [(topic: String, partition: Int32, servers: [String]?)]

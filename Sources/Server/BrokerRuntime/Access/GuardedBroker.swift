@@ -9,6 +9,7 @@ public import Meters
 public import Records
 internal import Synchronization
 public import Traces
+package import TransactionCore
 
 /// A broker as the services have it: what every client may know, and scopes for everything else.
 ///
@@ -96,10 +97,17 @@ public struct GuardedBroker: Sendable {
 
     /// The feature level that the cluster uses; the highest permitted one without a cluster.
     public var featureLevel: UInt16 {
-        broker.layout.hasPeers
-            ? broker.clusterState.featureLevel
-            : min(ClusterState.knownLevel, settings.featureLevelMax)
+        broker.featureLevel
     }
+
+    /// Identifies a client's connection that has just been accepted.
+    package func acceptConnection() -> ClientConnection {
+        ClientConnection(
+            id: .random(in: 0 ... .max), acceptTime: broker.replicas.disk.clock.monotonic())
+    }
+
+    /// The server's time.
+    package var time: Timestamp { broker.time }
 
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }

@@ -56,6 +56,16 @@ extension Broker {
     /// The cluster's state.
     public var clusterState: ClusterState { view.read { $0.state } }
 
+    /// The feature level that the cluster uses; the highest permitted one without a cluster.
+    var featureLevel: UInt16 {
+        layout.hasPeers
+            ? view.read { $0.state.featureLevel }
+            : min(ClusterState.knownLevel, settings.featureLevelMax)
+    }
+
+    /// Whether all servers know transactions.
+    var hasTransactions: Bool { featureLevel >= ClusterState.transactionsLevel }
+
     /// This server's number in its cluster: Kafka's broker id.
     public var serverNumber: UInt32 { view.own }
 

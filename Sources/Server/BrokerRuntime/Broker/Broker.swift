@@ -110,7 +110,8 @@ public final class Broker: Sendable {
         let peers = PeerRouter(own: identity.server, link: link, control: control)
         let groups = GroupCoordinator(
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
-            snapshotSizeMin: settings.groupSnapshotBytes, logger: logger)
+            transactions: settings.transactions, snapshotSizeMin: settings.groupSnapshotBytes,
+            logger: logger)
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
@@ -143,6 +144,7 @@ public final class Broker: Sendable {
         }
         hooks.report = { view.observe($0.map(ViewChange.report)) }
         hooks.leadership = groups.lead
+        hooks.callCoordinators = TransactionCoordinator(beside: groups).caller
         hooks.isInPlace = { [weak lock = store.lock] in lock?.isInPlace ?? true }
         return hooks
     }
@@ -186,6 +188,8 @@ public final class Broker: Sendable {
             logger.warning("\(missing)", metadata: ["restart_needed": "false"])
         }
     }
+
+    var transactions: TransactionRouter { TransactionRouter(directory: coordinators) }
 
     /// Whether the disk has room.
     public var diskState: DiskState { replicas.disk.state }

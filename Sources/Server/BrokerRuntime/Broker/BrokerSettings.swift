@@ -7,6 +7,7 @@ internal import ControlCore
 public import GroupCore
 internal import HostCore
 internal import PartitionRuntime
+public import TransactionCore
 
 /// A topic's settings, with Kafka's names where Kafka has them.
 public typealias TopicSettings = ClusterCore.TopicSettings
@@ -63,6 +64,8 @@ public struct BrokerSettings: Sendable, Equatable {
     public var featureLevelMax: UInt16 = .max
     /// The settings of the consumer group coordinator.
     public var groups: GroupSettings = .init()
+    /// The settings of the transaction coordinator.
+    public var transactions: TransactionSettings = .init()
     /// Least growth of the group log, in bytes, before a new snapshot of its state.
     public var groupSnapshotBytes: Int = 4 << 20
     /// Least growth of the metadata log, in bytes, before a new snapshot of its state: 1 KiB to

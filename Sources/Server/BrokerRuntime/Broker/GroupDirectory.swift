@@ -27,7 +27,9 @@ struct GroupDirectory: Sendable {
             return PositionsCall.Response(positions: positions)
         }
         let catalog = queries.catalog
-        let source = TopicSource(
+        let router = TransactionRouter(directory: self)
+        router.registerCalls()
+        var source = TopicSource(
             topics: { catalog.topics },
             topic: { name throws(Fault) in try catalog.entry(name).description },
             partition: { id, number throws(Fault) in try catalog.partition(id, number) },
@@ -45,6 +47,8 @@ struct GroupDirectory: Sendable {
             clocks: { now in view.read { $0.knownClocks(at: now) } },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },
             remotePositions: { await positions(ofPart: $0) })
+        source.callServers = { router.send($0, reply: $1) }
+        source.allocateProducerID = { router.allocateProducerID(then: $0) }
         groups.start(replicas: queries.replicas, topics: source, areMoving: areMoving)
     }
 
@@ -56,7 +60,7 @@ struct GroupDirectory: Sendable {
     }
 
     /// The server that coordinates the groups of a partition; `nil` if there is none at the moment.
-    private func coordinator(ofPart part: Int) -> UInt32? {
+    func coordinator(ofPart part: Int) -> UInt32? {
         groups.coordinatesAll
             ? view.own : queries.leadership(of: GroupsTopic.id, partition: part)?.leader
     }

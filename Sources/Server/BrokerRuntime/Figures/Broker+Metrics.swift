@@ -2,6 +2,7 @@
 
 internal import ClusterCore
 internal import CommitLog
+internal import Coordinators
 internal import Faults
 internal import HostCore
 public import Meters
@@ -9,15 +10,17 @@ internal import Records
 internal import Replication
 internal import Synchronization
 internal import Traces
+internal import TransactionCore
 
 // The metrics that are looked up when Prometheus asks.
 extension Broker {
-    /// Adds the state of the server's partitions, groups and disk to a page of metrics.
+    /// Adds the state of the server's partitions, groups, transactions and disk to a page of metrics.
     public func add(to page: inout MetricPage) async {
         meters.registry.add(to: &page)
         addPartitions(to: &page)
         await addReplicas(to: &page)
         await addGroups(to: &page)
+        await addTransactions(to: &page)
         await addDisk(to: &page)
         let spans = requests.traces.counts
         page.add(.exportedSpans, Double(spans.exported))
@@ -51,6 +54,10 @@ extension Broker {
                 page.add(.highWatermark, Double(snapshot.highWatermark.rawValue), labels)
                 page.add(.partitionSize, Double(snapshot.size), labels)
                 page.add(.segments, Double(snapshot.segmentCount), labels)
+                let unstable = snapshot.highWatermark.distance(from: snapshot.lastStableOffset)
+                if unstable > 0, glance.isLeading {
+                    page.add(.unstableRecords, Double(unstable), labels)
+                }
             }
         }
         page.add(.queuedBytes, Double(counts.queued))
@@ -114,6 +121,21 @@ extension Broker {
         } catch {
             // The coordinator is overloaded or stopping; the next scrape has the groups again.
         }
+    }
+
+    private func addTransactions(to page: inout MetricPage) async {
+        let figures = await transactions.local.figures()
+        page.add(.transactions, Double(figures.commitCount), ["commit", "producer"])
+        for cause in TransactionObservation.Decider.allCases {
+            page.add(
+                .transactions, Double(figures.abortCounts[cause] ?? 0), ["abort", cause.rawValue])
+        }
+        page.add(.orphanedTransactions, Double(figures.orphanCount))
+        page.add(.transactionalIDs, Double(figures.idCount))
+        page.add(.openTransactions, Double(figures.openCount))
+        let now = replicas.disk.clock.now
+        let age = now.rawValue - (figures.oldestStart ?? now).rawValue
+        page.add(.oldestTransactionAge, Double(max(0, age)) / 1000)
     }
 
     private func addDisk(to page: inout MetricPage) async {

@@ -25,12 +25,14 @@ package struct Backlog: Sendable, Equatable {
 
     /// Measures the backlog from the partition's bounds and the group's next record.
     ///
-    /// Deleted records do not count: an offset before the log start is taken as the log start.
+    /// Deleted records do not count: an offset before the log start is taken as the log start. Nor do
+    /// the markers and aborted records that follow the offset, or a finished consumer would stay behind.
     package static func measure(
         _ partition: Partition, from committed: Offset
     ) async throws(Fault) -> Backlog {
         let bounds = try partition.bounds
-        let next = min(max(committed, bounds.lowerBound), bounds.upperBound)
+        let readable = await partition.firstVisibleOffset(from: max(committed, bounds.lowerBound))
+        let next = min(readable, bounds.upperBound)
         var backlog = Backlog(
             logStartOffset: bounds.lowerBound, highWatermark: bounds.upperBound,
             records: Int64(bounds.upperBound.distance(from: next)), milliseconds: 0)

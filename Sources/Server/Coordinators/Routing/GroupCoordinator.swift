@@ -8,6 +8,7 @@ package import PartitionRuntime
 package import Records
 internal import Synchronization
 internal import Threading
+package import TransactionCore
 
 /// The consumer groups: finds the coordinator of each, and runs those of this server.
 ///
@@ -46,8 +47,9 @@ public final class GroupCoordinator: Sendable {
     }
 
     let layout: Layout
-    private let settings: GroupSettings
-    private let snapshotSizeMin: Int
+    /// The outcomes of the transactions that were coordinated here.
+    let counters = TransactionCounters()
+    private let settings: PartitionCoordinator.Settings
     private let logger: Logger
     private let state: Mutex<State>
     /// Held during a move, so only by threads that may block.
@@ -56,10 +58,13 @@ public final class GroupCoordinator: Sendable {
     /// A coordinator that serves no group before ``start(replicas:topics:areMoving:)``.
     ///
     /// - Parameter snapshotSizeMin: Least growth of a log in bytes before a snapshot is written.
-    package init(layout: Layout, settings: GroupSettings, snapshotSizeMin: Int, logger: Logger) {
+    package init(
+        layout: Layout, settings: GroupSettings, transactions: TransactionSettings = .init(),
+        snapshotSizeMin: Int, logger: Logger
+    ) {
         self.layout = layout
-        self.settings = settings
-        self.snapshotSizeMin = snapshotSizeMin
+        self.settings = .init(
+            groups: settings, transactions: transactions, snapshotSizeMin: snapshotSizeMin)
         self.logger = logger
         state = Mutex(State(led: layout.ownLogs.mapValues { Led(place: $0) }))
     }
@@ -104,8 +109,7 @@ public final class GroupCoordinator: Sendable {
             for (number, led) in state.led where led.coordinator == nil {
                 let coordinator = PartitionCoordinator(
                     GroupStorage(replicas: context.replicas, place: led.place),
-                    topics: context.topics, settings: settings, snapshotSizeMin: snapshotSizeMin,
-                    logger: logger)
+                    topics: context.topics, settings: settings, counters: counters, logger: logger)
                 state.led[number]?.coordinator = coordinator
                 new.append(coordinator)
             }
@@ -161,7 +165,7 @@ public final class GroupCoordinator: Sendable {
         let (context, areMoving) = state.withLock { ($0.context, $0.areMoving) }
         guard areMoving else { return }
         guard let context else { throw .stopping }
-        try GroupMove(replicas: context.replicas, settings: settings).run(to: partitions)
+        try GroupMove(replicas: context.replicas, settings: settings.groups).run(to: partitions)
         logger.notice("moved the consumer groups of this server to its cluster")
         state.withLock { $0.areMoving = false }
         startLed()

@@ -52,7 +52,7 @@ struct GroupMove: Sendable {
         precondition(partitions.count == GroupsTopic.partitionCount, "all partitions are given")
         let directory = replicas.disk.directory
         let core = try readFolder()
-        if let core { try copy(GroupRecords(core), to: partitions) }
+        if let core { try copy(core.snapshotFacts, to: partitions) }
         do throws(FileError) {
             if core != nil {
                 try directory.fileSystem.rename(
@@ -66,7 +66,7 @@ struct GroupMove: Sendable {
     }
 
     /// Replays the old log and closes it; `nil` if it was renamed already.
-    private func readFolder() throws(Fault) -> GroupCore? {
+    private func readFolder() throws(Fault) -> JointCore? {
         guard let log = try GroupStorage(replicas: replicas, place: .folder).openExisting() else {
             return nil
         }
@@ -76,12 +76,12 @@ struct GroupMove: Sendable {
             replicas.request(.flush) { _ in released.close() }
             _ = released.takeOne()
         }
-        var core = GroupCore(settings: settings, seed: 0)
+        var core = JointCore(groups: settings, seed: 0)
         try log.replay(from: .zero) { record throws(Fault) in try core.replay(Fact(record)) }
         return core
     }
 
-    private func copy(_ records: GroupRecords, to partitions: [Partition]) throws(Fault) {
+    private func copy(_ facts: some Sequence<Fact>, to partitions: [Partition]) throws(Fault) {
         let now = replicas.disk.clock.now
         var batchers = partitions.map { _ in FactBatcher(timestamp: now) }
         let answers = BlockingQueue<Result<Appended, Fault>>()
@@ -90,9 +90,9 @@ struct GroupMove: Sendable {
             partitions[number].append(batch) { answers.push($0) }
             _ = try answers.takeOne()?.get()
         }
-        for record in records {
-            let number = GroupsTopic.partition(of: record.groupID)
-            try append(batchers[number].add(Fact(record)), to: number)
+        for fact in facts {
+            let number = GroupsTopic.partition(of: fact.subject)
+            try append(batchers[number].add(fact), to: number)
         }
         for number in batchers.indices { try append(batchers[number].flush(), to: number) }
     }

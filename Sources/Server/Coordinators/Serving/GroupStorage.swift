@@ -85,15 +85,24 @@ struct GroupStorage: Sendable {
         return try replicas.openInternal(spec, batchSizeMax: GroupsTopic.batchSizeMax)
     }
 
+    /// Asks a majority whether this server still leads the log in the coordinator's term.
+    func confirmLeadership(then completion: @escaping @Sendable (Bool) -> Void) {
+        guard case .partition(let partition, let term) = place else { return completion(true) }
+        partition.confirmLeadership { result in
+            guard case .success = result else { return completion(false) }
+            completion(partition.term == term)
+        }
+    }
+
     /// Appends a batch to the log.
     ///
     /// In a later term the partition may have facts that the coordinator does not know, so its
     /// batches are refused then.
     func append(
-        _ batch: BatchBuffer, to log: Partition,
+        _ batch: BatchBuffer, to log: Partition, usesReserve: Bool,
         completion: @escaping @Sendable (AppendResult) -> Void
     ) {
-        log.append(batch, inTerm: place.term) { result in
+        log.append(batch, inTerm: place.term, usesReserve: usesReserve) { result in
             completion(
                 result.map {
                     $0.baseOffset..<Offset($0.baseOffset.rawValue + Int64($0.recordCount))

@@ -5,25 +5,27 @@ internal import DequeModule
 internal import Faults
 internal import GroupCore
 internal import Logging
+internal import Participation
 internal import PartitionRuntime
 internal import Records
 internal import Replication
 internal import Threading
+internal import TransactionCore
 
-/// The thread that owns a ``Coordination/GroupNode``: passes it inputs and performs its effects.
+/// The thread that owns a ``Coordination/JointNode``: passes it inputs and performs its effects.
 ///
 /// Once the log is loaded it never waits for the disk: results come back through the queue.
 struct GroupThread {
     private let coordinator: PartitionCoordinator
     private let clock: BrokerClock
     private let logger: Logger
-    private var node: GroupNode
+    private var node: JointNode
     /// `nil` until the first fact of a standalone server has created it.
     private var log: Partition?
     /// The batches that wait while the log is created.
     private var unsent: [(batch: BatchBuffer, id: BatchID)] = []
-    private var answers: [RequestID: @Sendable (GroupResponse?) -> Void] = [:]
-    private var effects: [GroupNode.Effect] = []
+    private var answers: [RequestID: @Sendable (JointCore.Response?) -> Void] = [:]
+    private var effects: [JointNode.Effect] = []
 
     /// The longest wait for a command, in milliseconds.
     private static let waitMax: Int64 = 60_000
@@ -33,9 +35,11 @@ struct GroupThread {
         clock = coordinator.storage.replicas.disk.clock
         logger = coordinator.logger
         var random = SystemRandomNumberGenerator()
-        node = GroupNode(
-            GroupCore(settings: coordinator.settings, seed: random.next()),
-            snapshotSizeMin: coordinator.snapshotSizeMin)
+        node = JointNode(
+            JointCore(
+                groups: coordinator.settings.groups,
+                transactions: coordinator.settings.transactions, seed: random.next()),
+            snapshotSizeMin: coordinator.settings.snapshotSizeMin)
     }
 
     /// Reads the log and serves until the coordinator is stopped.
@@ -95,7 +99,7 @@ struct GroupThread {
         }
     }
 
-    private mutating func receive(_ input: GroupNode.Input) {
+    private mutating func receive(_ input: JointNode.Input) {
         node.receive(input, at: now, into: &effects)
         performEffects()
     }
@@ -109,7 +113,11 @@ struct GroupThread {
             case .append(let batch, let id): append(batch, id)
             case .moveLogStart(let offset): moveLogStart(to: offset)
             case .confirmDeleted(let topics): coordinator.deleteOffsets(ofUnknown: topics)
-            case .observe(let observation): observation.log(to: logger)
+            case .errand(let errand): run(errand)
+            case .observe(.group(let observation)): observation.log(to: logger)
+            case .observe(.transaction(let observation)):
+                observation.log(to: logger)
+                coordinator.counters.count(observation)
             case .appendFailed(let fault):
                 logger.warning("facts of groups were not stored", metadata: ["error": "\(fault)"])
             case .snapshotFailed(let fault):
@@ -121,13 +129,26 @@ struct GroupThread {
         effects.removeAll(keepingCapacity: true)
     }
 
+    private func run(_ errand: Errand) {
+        let report: @Sendable (Errand.Result) -> Void = { [queue = coordinator.queue] in
+            queue.push(.input(.errandEnded($0)))
+        }
+        switch errand {
+        case .call(let calls): coordinator.topics.callServers(calls) { report(.replied($0, $1)) }
+        case .confirmLeadership: coordinator.storage.confirmLeadership { report(.confirmed($0)) }
+        case .allocateProducerID: coordinator.topics.allocateProducerID { report(.allocated($0)) }
+        }
+    }
+
     private mutating func append(_ batch: BatchBuffer, _ id: BatchID) {
         let queue = coordinator.queue
         guard let log else {
             if unsent.isEmpty { coordinator.storage.create { queue.push(.created($0)) } }
             return unsent.append((batch, id))
         }
-        coordinator.storage.append(batch, to: log) { queue.push(.input(.appended(id, $0))) }
+        coordinator.storage.append(batch, to: log, usesReserve: id.usesReserve) {
+            queue.push(.input(.appended(id, $0)))
+        }
     }
 
     private mutating func endCreation(_ result: Result<Partition, Fault>) {

@@ -5,14 +5,16 @@ internal import DequeModule
 internal import Faults
 internal import GroupCore
 internal import Logging
+internal import Participation
 internal import PartitionRuntime
 internal import Synchronization
 internal import Threading
+internal import TransactionCore
 
-/// Coordinates consumer groups that share a log: runs a ``Coordination/GroupNode`` on a thread.
+/// Coordinates the groups and transactions that share a log: runs a ``Coordination/JointNode`` on a thread.
 ///
 /// ```
-/// handlers ──requests──▶ queue ──▶ coordinator's thread: GroupNode ──facts──▶ log thread ──▶ disk
+/// handlers ──requests──▶ queue ──▶ coordinator's thread: JointNode ──facts──▶ log thread ──▶ disk
 ///     ▲                    ▲                   │                                  │
 ///     └────── answers ─────┼───────────────────┘                                  │
 ///                          └──────────────── these are durable ◀──────────────────┘
@@ -27,13 +29,21 @@ final class PartitionCoordinator: Sendable {
     enum Command: Sendable {
         /// Calls back with the response, or with `nil` if the request was abandoned or not
         /// accepted.
-        case request(RequestID, GroupRequest, @Sendable (GroupResponse?) -> Void)
+        case request(RequestID, JointCore.Request, @Sendable (JointCore.Response?) -> Void)
         /// Calls back with a copy of the core, or with the fault that prevented loading.
-        case inspect(@Sendable (Result<GroupCore, Fault>) -> Void)
+        case inspect(@Sendable (Result<JointCore, Fault>) -> Void)
         /// The log was created, or creating it failed.
         case created(Result<Partition, Fault>)
         /// An input without a callback.
-        case input(GroupNode.Input)
+        case input(JointNode.Input)
+    }
+
+    /// The settings that all coordinators of a server have.
+    struct Settings: Sendable {
+        var groups: GroupSettings
+        var transactions: TransactionSettings
+        /// Least growth of a log in bytes before a snapshot is written.
+        var snapshotSizeMin: Int
     }
 
     private enum Phase {
@@ -59,21 +69,21 @@ final class PartitionCoordinator: Sendable {
     let queue = BlockingQueue<Command>()
     let storage: GroupStorage
     let topics: TopicSource
-    let settings: GroupSettings
-    let snapshotSizeMin: Int
+    let settings: Settings
+    let counters: TransactionCounters
     let logger: Logger
     private let state = Mutex(State())
     private let thread = Mutex<DedicatedThread?>(nil)
 
     init(
-        _ storage: GroupStorage, topics: TopicSource, settings: GroupSettings, snapshotSizeMin: Int,
-        logger: Logger
+        _ storage: GroupStorage, topics: TopicSource, settings: Settings,
+        counters: TransactionCounters, logger: Logger
     ) {
         self.storage = storage
         self.topics = topics
         self.logger = logger
         self.settings = settings
-        self.snapshotSizeMin = snapshotSizeMin
+        self.counters = counters
     }
 
     // MARK: Lifecycle
@@ -193,14 +203,11 @@ final class PartitionCoordinator: Sendable {
         let response = await withTaskCancellationHandler {
             await withUnsafeContinuation {
                 (continuation: UnsafeContinuation<GroupResponse?, Never>) in
-                let isTaken = queue.push(
-                    .request(id, request) { [self] response in
-                        state.withLock { $0.requestCount -= 1 }
-                        continuation.resume(returning: response)
-                    })
-                if !isTaken {
-                    state.withLock { $0.requestCount -= 1 }
-                    continuation.resume(returning: nil)
+                submit(.group(request), as: id) { response in
+                    guard case .group(let own)? = response else {
+                        return continuation.resume(returning: nil)
+                    }
+                    continuation.resume(returning: own)
                 }
                 // The cancellation handler may have run before the request was queued.
                 if Task.isCancelled { queue.push(.input(.abandoned(id))) }
@@ -209,6 +216,35 @@ final class PartitionCoordinator: Sendable {
             queue.push(.input(.abandoned(id)))
         }
         return response ?? request.refused(.coordinatorNotAvailable)
+    }
+
+    /// Sends a request about a transaction, and calls back once.
+    func perform(
+        _ request: TransactionRequest, then reply: @escaping @Sendable (TransactionReply) -> Void
+    ) {
+        switch admit(evenWhileLoading: false) {
+        case .failure(let error):
+            reply(.refused(error == .coordinatorLoadInProgress ? .loading : .unavailable))
+        case .success(let id):
+            submit(.transaction(request), as: id) { response in
+                guard case .transaction(let own)? = response else {
+                    return reply(.refused(.unavailable))
+                }
+                reply(own)
+            }
+        }
+    }
+
+    /// Queues a request that was admitted.
+    private func submit(
+        _ request: JointCore.Request, as id: RequestID,
+        then respond: @escaping @Sendable (JointCore.Response?) -> Void
+    ) {
+        let finish: @Sendable (JointCore.Response?) -> Void = { [self] response in
+            state.withLock { $0.requestCount -= 1 }
+            respond(response)
+        }
+        if !queue.push(.request(id, request, finish)) { finish(nil) }
     }
 
     private func admit(evenWhileLoading: Bool) -> Result<RequestID, GroupError> {
@@ -227,11 +263,16 @@ final class PartitionCoordinator: Sendable {
         }
     }
 
-    /// Returns a copy of the core, once it is loaded.
-    func inspect() async throws(Fault) -> GroupCore {
+    /// Returns a copy of the groups' core, once it is loaded.
+    func inspect() async throws(Fault) -> GroupCore { try await inspect { $0.groups } }
+
+    /// Returns a value that the coordinator's thread derives from the cores, once they are loaded.
+    func inspect<Value: Sendable>(_ derive: @escaping @Sendable (JointCore) -> Value)
+        async throws(Fault) -> Value
+    {
         let result = await withUnsafeContinuation {
-            (continuation: UnsafeContinuation<Result<GroupCore, Fault>, Never>) in
-            let isTaken = queue.push(.inspect { continuation.resume(returning: $0) })
+            (continuation: UnsafeContinuation<Result<Value, Fault>, Never>) in
+            let isTaken = queue.push(.inspect { continuation.resume(returning: $0.map(derive)) })
             if !isTaken { continuation.resume(returning: .failure(.stopping)) }
         }
         return try result.get()

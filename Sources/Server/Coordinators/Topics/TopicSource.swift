@@ -36,6 +36,13 @@ package struct TopicSource: Sendable {
     /// the partitions that this server leads; `nil` if there is none, or it does not answer.
     let remotePositions: @Sendable (_ part: Int) async -> [GroupPosition]?
 
+    /// Makes calls about transactions, at whichever servers they are meant for.
+    package var callServers: TransactionCaller = ReplicaHooks().callCoordinators
+    /// Allocates the id of a transactional producer; `nil` if that is not possible now.
+    package var allocateProducerID: @Sendable (@escaping @Sendable (Int64?) -> Void) -> Void = {
+        $0(nil)
+    }
+
     package init(
         topics: @escaping @Sendable () -> [TopicDescription],
         topic: @escaping @Sendable (String) throws(Fault) -> TopicDescription,

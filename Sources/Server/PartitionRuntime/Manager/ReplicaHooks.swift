@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import HostCore
+package import Participation
 package import Records
 package import Replication
 
@@ -15,9 +16,19 @@ package struct ReplicaHooks: Sendable {
     /// Takes the term in which this server leads a partition of ``HostCore/GroupsTopic``, or `nil` once
     /// it does not.
     package var leadership: @Sendable (Partition, Term?) -> Void = { _, _ in }
+    /// Makes calls about transactions; calls back once for each, on any thread.
+    package var callCoordinators: TransactionCaller = { calls, reply in
+        for call in calls { reply(call, .refused(.unavailable)) }
+    }
     /// Whether the data directory is still in place; may block.
     package var isInPlace: @Sendable () -> Bool = { true }
 
     /// Hooks that do nothing.
     package init() {}
 }
+
+/// Makes calls about transactions, wherever their receivers are, and passes on the reply to each.
+package typealias TransactionCaller =
+    @Sendable (
+        [TransactionCall], _ reply: @escaping @Sendable (TransactionCall, TransactionReply) -> Void
+    ) -> Void

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Faults
+package import HostCore
 package import Records
 internal import Threading
 package import Traces
@@ -17,9 +18,11 @@ package struct AppendGroup: ~Copyable {
     /// Queues a batch like ``Partition/append(_:trace:completion:)``.
     package mutating func append(
         _ batch: BatchBuffer, to partition: Partition, trace: TraceContext?,
+        as part: TransactionPart? = nil,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
-        partition.append(batch, inTerm: nil, trace: trace, wakes: false, completion: completion)
+        partition.append(
+            batch, inTerm: nil, trace: trace, wakes: false, as: part, completion: completion)
         if !shards.contains(where: { $0 === partition.shard }) { shards.append(partition.shard) }
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Faults
+internal import HostCore
 internal import Meters
 internal import Records
 internal import Traces
@@ -13,7 +14,7 @@ struct Inbox {
     static let recordBatchSize = 64 << 10
 
     /// A queued batch.
-    struct Entry {
+    struct Entry: QueuedBatch {
         var buffer: BatchBuffer
         var pending: PendingBatch
         var recordCount: Int
@@ -23,6 +24,7 @@ struct Inbox {
         var arrived: Moment
         /// The traced requests that the batch came with.
         var traces: [TraceContext] = []
+        var part: TransactionPart?
     }
 
     private var entries: [Entry] = []
@@ -48,14 +50,14 @@ struct Inbox {
     /// Queues a validated batch.
     mutating func add(
         _ buffer: BatchBuffer, recordCount: Int, inTerm term: Term?, trace: TraceContext?,
-        _ pending: PendingBatch
+        as part: TransactionPart? = nil, _ pending: PendingBatch
     ) {
         sealBuilder()
         byteCount += buffer.count
         entries.append(
             Entry(
                 buffer: buffer, pending: pending, recordCount: recordCount, term: term,
-                arrived: .now, traces: Self.traces(trace)))
+                arrived: .now, traces: Self.traces(trace), part: part))
     }
 
     private static func traces(_ trace: TraceContext?) -> [TraceContext] {

@@ -8,13 +8,74 @@ internal import Threading
 
 /// Queries of a partition's log that may wait for the disk, and so run on reader threads.
 extension Partition {
+    /// Finds the offset for a query, among the records of committed transactions.
+    ///
+    /// The leader's answer covers all records that were committed before the call.
+    public func find(_ query: OffsetQuery) async throws(Fault) -> FoundOffset {
+        try await find(query, isolation: .committed)
+    }
+
+    /// Finds an offset like ``find(_:)``, for a kind of reader.
+    public func find(_ query: OffsetQuery, isolation: Isolation) async throws(Fault) -> FoundOffset
+    {
+        if isLeading { try await beginConfirmation().wait() }
+        let snapshot = try snapshot().limited(to: isolation)
+        var found = FoundOffset(
+            offset: snapshot.highWatermark, timestamp: nil,
+            logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark)
+        found.uncommittedEnd = snapshot.uncommittedEnd
+        switch query {
+        case .earliest: found.offset = snapshot.logStartOffset
+        case .latest: break
+        case .offset(let offset):
+            guard offset >= snapshot.logStartOffset, offset <= snapshot.uncommittedEnd else {
+                throw Fault(
+                    LogError.offsetOutOfRange(
+                        offset,
+                        valid: snapshot.logStartOffset.rawValue..<snapshot.uncommittedEnd.rawValue),
+                    of: name)
+            }
+            found.offset = offset
+        case .last(let count):
+            found.offset = try await offset(ofLast: count, in: snapshot, isolation: isolation)
+        case .timestamp(let timestamp):
+            let record = try await disk.readers.run { () throws(Fault) in
+                do throws(LogError) {
+                    return try snapshot.firstRecord(
+                        atOrAfter: timestamp, inflatedSizeMax: RecordBatch.openedSizeMax
+                    ).map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
+                } catch {
+                    throw self.readFault(for: error)
+                }
+            }
+            if let record {
+                found.offset = record.offset
+                found.timestamp = record.timestamp
+            }
+        }
+        return found
+    }
+
+    private struct FoundRecord: Sendable {
+        var offset: Offset
+        var timestamp: Timestamp
+    }
+
     /// The record with the highest timestamp, the first by offset among equals; `nil` without
     /// records.
     public func recordWithMaxTimestamp() async throws(Fault) -> (
         offset: Offset, timestamp: Timestamp
     )? {
+        try await recordWithMaxTimestamp(isolation: .committed)
+    }
+
+    /// The record with the highest timestamp up to the end for a kind of reader.
+    package func recordWithMaxTimestamp(isolation: Isolation) async throws(Fault) -> (
+        offset: Offset, timestamp: Timestamp
+    )? {
         try await query { snapshot throws(LogError) in
-            try snapshot.recordWithMaxTimestamp(inflatedSizeMax: RecordBatch.openedSizeMax)
+            try snapshot.limited(to: isolation).recordWithMaxTimestamp(
+                inflatedSizeMax: RecordBatch.openedSizeMax)
         }
     }
 

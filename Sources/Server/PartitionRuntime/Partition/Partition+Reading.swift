@@ -11,15 +11,17 @@ internal import Threading
 extension Partition {
     /// Limit of bytes that a read copies from the page cache: some tens of microseconds of work.
     private static let cachedReadMax = 256 << 10
+    /// Limit of such reads that yield nothing but markers and aborted batches.
+    private static let cachedReadsMax = 4
 
-    /// Reads whole batches on the calling thread, from the batch that holds `offset` up to the high
-    /// watermark.
+    /// Reads whole batches on the calling thread, from the batch that holds `offset` up to the last stable
+    /// offset, without the markers of transactions and without aborted batches.
     ///
     /// - Parameters:
     ///   - bytesMax: Approximate limit; the first batch is returned whole even if it is larger.
     ///   - mayBlock: Whether the call may wait for the disk.
     ///   - memory: Allocates the memory for the batches.
-    /// - Returns: No batches if `offset` is the high watermark. `nil` if the page cache lacks the
+    /// - Returns: No batches if none follows. `nil` if the page cache lacks the
     ///   batches and the call may not block: repeat it on another thread (``onReaderThread(_:)``).
     /// - Throws: ``Faults/ErrorCode/offsetOutOfRange`` outside of the log,
     ///   ``Faults/ErrorCode/dataLoss`` for damaged records, but ``Faults/ErrorCode/notLeader`` while
@@ -28,9 +30,28 @@ extension Partition {
         from offset: Offset, bytesMax: Int, mayBlock: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(Fault) -> FetchedBatches? {
-        let snapshot = try snapshot()
+        var next = offset
+        for _ in 0..<(mayBlock ? .max : Self.cachedReadsMax) {
+            guard
+                let found = try readStored(
+                    from: next, bytesMax: bytesMax, isolation: .committed, mayBlock: mayBlock,
+                    into: memory)
+            else { break }
+            let visible = found.filtered(for: .committed)
+            if found.isEmpty || !visible.isEmpty { return visible }
+            next = found.nextOffset
+        }
+        return nil
+    }
+
+    /// Reads like ``read(from:bytesMax:mayBlock:into:)``, with markers and aborted batches.
+    package func readStored(
+        from offset: Offset, bytesMax: Int, isolation: Isolation, mayBlock: Bool,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(Fault) -> FetchedBatches? {
+        let snapshot = try snapshot().limited(to: isolation)
         // At the end of the log there is nothing to wait for.
-        if mayBlock || offset == snapshot.highWatermark {
+        if mayBlock || (snapshot.highWatermark...snapshot.uncommittedEnd).contains(offset) {
             return try read(snapshot, from: offset, bytesMax: bytesMax, into: memory)
         }
         do throws(LogError) {
@@ -45,9 +66,54 @@ extension Partition {
     /// Reads whole batches like ``read(from:bytesMax:mayBlock:into:)``; a task that needs the disk
     /// is suspended, also while damaged records are being repaired.
     public func read(from offset: Offset, bytesMax: Int) async throws(Fault) -> FetchedBatches {
+        try await read(from: offset, bytesMax: bytesMax, isolation: .committed)
+    }
+
+    /// Reads like ``read(from:bytesMax:)`` for a kind of reader; never returns markers.
+    public func read(from offset: Offset, bytesMax: Int, isolation: Isolation) async throws(Fault)
+        -> FetchedBatches
+    {
+        var next = offset
+        while true {
+            let found = try await readStored(from: next, bytesMax: bytesMax, isolation: isolation)
+            let visible = found.filtered(for: isolation)
+            if found.isEmpty || !visible.isEmpty { return visible }
+            guard !Task.isCancelled else {
+                throw Fault(.cancelled, "the read of \(name) was cancelled")
+            }
+            next = found.nextOffset
+        }
+    }
+
+    /// The first offset from one on whose record a reader of committed records may still get.
+    ///
+    /// Steps over markers, aborted batches and the offsets that compaction has removed, with a few reads.
+    package func firstVisibleOffset(from offset: Offset) async -> Offset {
+        var next = offset
+        for _ in 0..<16 {
+            // A partition that cannot be read has no better answer.
+            guard let snapshot = try? snapshot(),
+                next < max(snapshot.markersEnd, snapshot.cleanOffset),
+                let found = try? await readOnce(
+                    from: next, bytesMax: 16 << 10, isolation: .committed)
+            else { break }
+            var first: Offset?
+            found.filtered(for: .committed).forEachBatch { batch in
+                let header = BatchHeader(reading: batch)
+                if header.recordCount > 0 { first = first ?? header.baseOffset }
+            }
+            next = max(next, first ?? found.nextOffset)
+            if first != nil || found.isEmpty { break }
+        }
+        return next
+    }
+
+    private func readStored(from offset: Offset, bytesMax: Int, isolation: Isolation)
+        async throws(Fault) -> FetchedBatches
+    {
         while true {
             do throws(Fault) {
-                return try await readOnce(from: offset, bytesMax: bytesMax)
+                return try await readOnce(from: offset, bytesMax: bytesMax, isolation: isolation)
             } catch {
                 // Most repairs take one round trip. The sleep fails when the task is cancelled.
                 guard error == repairFault, withdrawal == nil,
@@ -57,13 +123,16 @@ extension Partition {
         }
     }
 
-    private func readOnce(from offset: Offset, bytesMax: Int) async throws(Fault) -> FetchedBatches
+    private func readOnce(from offset: Offset, bytesMax: Int, isolation: Isolation)
+        async throws(Fault) -> FetchedBatches
     {
         // Reads near the tail find their bytes in memory, which saves two thread switches.
-        if let cached = try read(from: offset, bytesMax: bytesMax, mayBlock: false) {
+        if let cached = try readStored(
+            from: offset, bytesMax: bytesMax, isolation: isolation, mayBlock: false)
+        {
             return cached
         }
-        let snapshot = try snapshot()
+        let snapshot = try snapshot().limited(to: isolation)
         return try await disk.readers.run { () throws(Fault) in
             try self.read(snapshot, from: offset, bytesMax: bytesMax, into: BatchMemory.heap)
         }
@@ -131,14 +200,19 @@ extension Partition {
 
     // MARK: Waiting for records
 
-    /// Returns once the high watermark is beyond `offset`; does not poll.
+    /// Returns once the last stable offset is beyond `offset`; does not poll.
     ///
     /// - Throws: ``Faults/ErrorCode/cancelled`` when the task is cancelled;
     ///   ``Faults/ErrorCode/shuttingDown`` or ``Faults/ErrorCode/topicNotFound`` when the partition
     ///   goes away.
     public func waitForRecords(beyond offset: Offset) async throws(Fault) {
+        try await waitForRecords(beyond: offset, isolation: .committed)
+    }
+
+    /// Waits like ``waitForRecords(beyond:)``, for a kind of reader.
+    public func waitForRecords(beyond offset: Offset, isolation: Isolation) async throws(Fault) {
         let waiter = Waiter()
-        if try register(waiter, beyond: offset) { try await waiter.wait() }
+        if try register(waiter, beyond: offset, isolation: isolation) { try await waiter.wait() }
     }
 
     /// Waits like ``waitForRecords(beyond:)``, but no longer than `limit`.
@@ -152,28 +226,28 @@ extension Partition {
             orFail: Fault(.deadlineExceeded, "\(name) has no records after \(offset) yet"))
     }
 
-    /// Registers a watch that calls back once the high watermark is beyond `offset`, the partition gets
+    /// Registers a watch that calls back once the last stable offset is beyond `offset`, the partition gets
     /// another leader, or it ends.
     ///
-    /// - Returns: Whether the watch was registered; `false` if the high watermark is beyond
+    /// - Returns: Whether the watch was registered; `false` if that offset is beyond
     ///   already.
     public func watch(_ watch: RecordsWatch, beyond offset: Offset) throws(Fault) -> Bool {
         try register(watch, beyond: offset)
     }
 
     private func register(
-        _ waiter: any RecordsWaiter, beyond offset: Offset
+        _ waiter: any RecordsWaiter, beyond offset: Offset, isolation: Isolation = .committed
     ) throws(Fault) -> Bool {
         let result = published.withLock { published -> Result<Bool, Fault> in
             if let refusal = published.refusal { return .failure(refusal) }
-            guard let snapshot = published.snapshot, snapshot.highWatermark <= offset else {
+            guard let end = published.end(for: isolation), end <= offset else {
                 return .success(false)
             }
             // Drop cancelled waiters whenever the count reaches a power of two.
             if published.waiters.count >= 64, published.waiters.count.nonzeroBitCount == 1 {
                 published.waiters.removeAll { $0.waiter.isDone }
             }
-            published.waiters.append((offset, waiter))
+            published.waiters.append((offset, isolation, waiter))
             return .success(true)
         }
         return try result.get()
@@ -200,6 +274,10 @@ extension Partition {
         from offset: Offset, bytesMax: Int,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(Fault) -> FetchedBatches {
-        try read(try snapshot(), from: offset, bytesMax: bytesMax, into: memory)
+        guard let found = try read(from: offset, bytesMax: bytesMax, mayBlock: true, into: memory)
+        else {
+            preconditionFailure("a read that may block has a result")
+        }
+        return found
     }
 }

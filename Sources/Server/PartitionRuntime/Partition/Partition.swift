@@ -4,7 +4,7 @@ internal import Bytes
 package import ClusterCore
 package import CommitLog
 public import Faults
-internal import HostCore
+package import HostCore
 internal import Meters
 public import Records
 package import Replication
@@ -41,6 +41,7 @@ public final class Partition: Sendable {
         private(set) var snapshot: LogSnapshot?
         /// The offsets of the snapshot, which are read without copying it.
         private(set) var bounds: Range<Offset>?
+        private(set) var lastStableOffset = Offset.zero
         var term = Term.zero
         /// The term in which this node leads the partition; `nil` if it does not.
         var leadingTerm: Term?
@@ -56,7 +57,7 @@ public final class Partition: Sendable {
         var unconfirmed: [LeadershipCallback] = []
         /// Callers that wait until the partition has a leader.
         var leaderWaiters: [Waiter] = []
-        var waiters: [(offset: Offset, waiter: any RecordsWaiter)] = []
+        var waiters: [(offset: Offset, isolation: Isolation, waiter: any RecordsWaiter)] = []
         var subscribers = Subscribers()
         /// The fault for readers and waiters once the partition was withdrawn.
         var refusal: Fault?
@@ -74,7 +75,13 @@ public final class Partition: Sendable {
 
         mutating func show(_ snapshot: consuming LogSnapshot) {
             bounds = snapshot.logStartOffset..<snapshot.highWatermark
+            lastStableOffset = snapshot.lastStableOffset
             self.snapshot = consume snapshot
+        }
+
+        /// The offset at which reads end; `nil` if the partition cannot be read.
+        func end(for isolation: Isolation) -> Offset? {
+            bounds.map { isolation == .committed ? lastStableOffset : $0.upperBound }
         }
 
         mutating func hideSnapshot() { (snapshot, bounds) = (nil, nil) }
@@ -241,14 +248,19 @@ public final class Partition: Sendable {
 
     /// Appends a batch only if the partition is led here in a given term.
     ///
-    /// - Parameter wakes: Whether to wake the log thread; `false` only for an ``AppendGroup``.
+    /// - Parameters:
+    ///   - wakes: Whether to wake the log thread; `false` only for an ``AppendGroup``.
+    ///   - part: The part that the batch plays in a transaction.
+    ///   - usesReserve: Whether the batch ends a transaction, so that neither a full disk nor a full
+    ///     queue refuses it.
     package func append(
         _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil, wakes: Bool = true,
+        as part: TransactionPart? = nil, usesReserve: Bool = false,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
         let accepted: BatchBuffer
         do throws(BatchError) {
-            accepted = try accept(batch)
+            accepted = try accept(batch, as: part)
         } catch {
             completion(.failure(Fault(error)))
             return
@@ -257,8 +269,11 @@ public final class Partition: Sendable {
         let pending = PendingBatch(completion)
         let refusal = inbox.withLock { inbox -> Fault? in
             // Use the size before compression: callers waited for that much room.
-            if let refusal = self.refusal(inbox, size: batch.count) { return refusal }
-            inbox.add(accepted, recordCount: recordCount, inTerm: term, trace: trace, pending)
+            let refusal =
+                usesReserve ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: batch.count)
+            if let refusal { return refusal }
+            inbox.add(
+                accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part, pending)
             announce(&inbox, wakes: wakes)
             return nil
         }
@@ -266,15 +281,21 @@ public final class Partition: Sendable {
     }
 
     /// The batch as it is to be stored.
-    private func accept(_ batch: BatchBuffer) throws(BatchError) -> BatchBuffer {
+    private func accept(_ batch: BatchBuffer, as part: TransactionPart?) throws(BatchError)
+        -> BatchBuffer
+    {
+        if case .marker = part { return batch }
         let limits = limits.withLock { $0 }
         let requiresKeys = limits.policy.compacts
         // Batches that the server built are well-formed.
-        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords, !requiresKeys {
+        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords, !requiresKeys,
+            part == nil
+        {
             return batch
         }
         return try BatchContent.accept(
-            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, requiresKeys: requiresKeys)
+            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, requiresKeys: requiresKeys,
+            isTransactional: part != nil)
     }
 
     /// Appends a batch and waits until it has the topic's durability.
@@ -387,54 +408,6 @@ public final class Partition: Sendable {
 
     // MARK: Queries
 
-    /// Finds the offset for a query.
-    ///
-    /// The leader's answer covers all records that were committed before the call.
-    public func find(_ query: OffsetQuery) async throws(Fault) -> FoundOffset {
-        if isLeading { try await beginConfirmation().wait() }
-        let snapshot = try snapshot()
-        var found = FoundOffset(
-            offset: snapshot.highWatermark, timestamp: nil,
-            logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark)
-        switch query {
-        case .earliest: found.offset = snapshot.logStartOffset
-        case .latest: break
-        case .offset(let offset):
-            guard offset >= snapshot.logStartOffset, offset <= snapshot.highWatermark else {
-                throw Fault(
-                    LogError.offsetOutOfRange(
-                        offset,
-                        valid: snapshot.logStartOffset.rawValue..<snapshot.highWatermark.rawValue),
-                    of: name)
-            }
-            found.offset = offset
-        case .last(let count):
-            let (back, overflow) = snapshot.highWatermark.rawValue
-                .subtractingReportingOverflow(max(0, count))
-            found.offset = max(snapshot.logStartOffset, overflow ? .zero : Offset(back))
-        case .timestamp(let timestamp):
-            let record = try await disk.readers.run { () throws(Fault) in
-                do throws(LogError) {
-                    return try snapshot.firstRecord(
-                        atOrAfter: timestamp, inflatedSizeMax: RecordBatch.openedSizeMax
-                    ).map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
-                } catch {
-                    throw self.readFault(for: error)
-                }
-            }
-            if let record {
-                found.offset = record.offset
-                found.timestamp = record.timestamp
-            }
-        }
-        return found
-    }
-
-    private struct FoundRecord: Sendable {
-        var offset: Offset
-        var timestamp: Timestamp
-    }
-
     /// Deletes records by raising the log start offset.
     ///
     /// - Parameter offset: The new log start offset; `nil` for the high watermark.
@@ -521,11 +494,13 @@ extension Partition {
     ) -> [ChangeQueue.Callback] {
         var callbacks: [ChangeQueue.Callback] = []
         let woken = published.withLock { published -> [any RecordsWaiter] in
-            let before = published.bounds
+            let (before, stableBefore) = (published.bounds, published.lastStableOffset)
             precondition(
                 snapshot.highWatermark >= before?.upperBound ?? .zero, "the high watermark fell")
             published.show(snapshot)
-            let hasRecords = snapshot.highWatermark != before?.upperBound
+            let hasRecords =
+                snapshot.highWatermark != before?.upperBound
+                || snapshot.lastStableOffset != stableBefore
             if hasRecords || snapshot.logStartOffset != before?.lowerBound {
                 callbacks = published.subscribers.noteChange(isUrgent: hasRecords)
             }
@@ -535,7 +510,10 @@ extension Partition {
             guard !published.waiters.isEmpty else { return [] }
             var woken: [any RecordsWaiter] = []
             published.waiters.removeAll { entry in
-                guard entry.offset < snapshot.highWatermark else { return false }
+                let end =
+                    entry.isolation == .committed
+                    ? snapshot.lastStableOffset : snapshot.highWatermark
+                guard entry.offset < end else { return false }
                 woken.append(entry.waiter)
                 return true
             }

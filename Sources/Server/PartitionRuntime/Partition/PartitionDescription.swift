@@ -51,11 +51,15 @@ public struct FoundOffset: Sendable, Equatable {
     /// The record's timestamp, when it was found by time.
     public var timestamp: Timestamp?
     public var logStartOffset: Offset
+    /// The offset at which reads end: for committed records, the last stable offset.
     public var highWatermark: Offset
+    /// The high watermark, whatever the reader; only known at the leader itself.
+    package var uncommittedEnd: Offset
 
     package init(
         offset: Offset, timestamp: Timestamp? = nil, logStartOffset: Offset, highWatermark: Offset
     ) {
+        uncommittedEnd = highWatermark
         self.offset = offset
         self.timestamp = timestamp
         self.logStartOffset = logStartOffset

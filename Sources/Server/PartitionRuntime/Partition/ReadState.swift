@@ -7,6 +7,7 @@ internal import Synchronization
 package struct ReadState: Sendable {
     /// See ``Partition/bounds``; `nil` if the partition cannot be read.
     package var bounds: Range<Offset>?
+    package var lastStableOffset: Offset
     package var term: Term
     package var isLeading: Bool
     package var isFollowingClosely: Bool
@@ -19,7 +20,8 @@ extension Partition {
     package var readState: ReadState {
         published.withLock { published in
             ReadState(
-                bounds: published.bounds, term: published.term,
+                bounds: published.bounds, lastStableOffset: published.lastStableOffset,
+                term: published.term,
                 isLeading: published.leadingTerm != nil,
                 isFollowingClosely: published.isFollowingClosely,
                 isWithdrawn: published.refusal != nil, version: published.subscribers.version)

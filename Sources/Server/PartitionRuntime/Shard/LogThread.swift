@@ -7,6 +7,7 @@ internal import Disk
 internal import Faults
 internal import HostCore
 internal import Meters
+internal import Participation
 internal import Records
 internal import Replication
 internal import Threading
@@ -20,6 +21,10 @@ struct LogThread {
     enum Command: Sendable {
         /// Batches are queued in a partition's inbox.
         case ready(Partition)
+        /// A coordinator has replied to a partition's question.
+        indirect case admitted(Partition, TransactionCall, TransactionReply)
+        case describeProducers(
+            of: Partition, then: @Sendable (Result<[ProducerDescription], Fault>) -> Void)
         /// A sync round is over.
         case synced(SyncRound, [Result<Void, FileError>])
         /// Boxed, since a ticket is large.
@@ -175,6 +180,13 @@ struct LogThread {
     private mutating func carryOut(_ command: Command) {
         switch command {
         case .ready(let partition): append(partition)
+        case .admitted(let partition, let call, let reply):
+            log(of: partition)?.note(reply, to: call)
+            append(partition)
+        case .describeProducers(let partition, let respond):
+            respond(
+                log(of: partition).map { .success($0.log.producerDescriptions) }
+                    ?? .failure(absence(of: partition)))
         case .synced(let round, let results):
             endWatch(of: round)
             node.endSync(round, results)
@@ -268,6 +280,8 @@ struct LogThread {
         wal.look()
         let active = host.tend().compactMap(\.partitionReplica)
         for log in active { noteReaders(of: log) }
+        let inquiries = host.takeInquiries()
+        if !inquiries.isEmpty { shard.hooks.callCoordinators(inquiries) { _, _ in } }
         let changes = chores?.look(at: node, isQuiet: active.isEmpty, jobs: &jobs) ?? []
         report(changes + host.takeReports())
         let logs = logs
@@ -423,6 +437,7 @@ extension LogThread {
         node.writeAheadLog?.isClosing = true
         for log in logs {
             log.partition.refuseAppends(.stopping)
+            log.refuseUnadmitted(.stopping)
             if disk.isRetired { log.refuseWaiting(.stopping) }
             if let failure = log.appendWaiting(to: node).failure {
                 disk.observe(.lastAppendFailed(log.partition, failure))

@@ -6,6 +6,7 @@ internal import Disk
 internal import Faults
 internal import HostCore
 internal import Meters
+internal import Participation
 internal import RaftCore
 internal import Records
 internal import Replication
@@ -21,6 +22,8 @@ final class PartitionReplica {
     var log: Log { replica.log }
     /// Batches that the node was given and has not answered, in order.
     private var unanswered: Deque<Unanswered> = []
+    /// Batches that wait for the coordinators of their transactions; they still count in the inbox.
+    private var admissions = ReplicaAdmissions<Inbox.Entry>()
     /// Measures how long the batches take.
     var watch = AppendWatch()
     /// Deletions of records that are not committed yet.
@@ -74,14 +77,47 @@ final class PartitionReplica {
     func appendWaiting(
         to node: ReplicaNode, beforeRefusing: (LogError) -> Void = { _ in }
     ) -> (bytes: Int, failure: LogError?) {
-        let entries = partition.inbox.withLock { inbox -> [Inbox.Entry] in
+        let queued = partition.inbox.withLock { inbox -> [Inbox.Entry] in
             // A replica that has failed will not lead: it refuses what waits for that.
             isHeldBack =
-                inbox.hasBatches && failure == nil
+                (inbox.hasBatches || admissions.hasGrants) && failure == nil
                 && !node.takesBatches(of: inbox.byteCountWhenTaken, for: replica)
             return isHeldBack ? [] : inbox.takeAll()
         }
+        defer { askCoordinators() }
+        let entries =
+            admissions.hasGrants && !isHeldBack
+            ? admissions.takeGranted(at: replica) + queued : queued
         return entries.isEmpty ? (0, nil) : append(entries, to: node, beforeRefusing)
+    }
+
+    private func askCoordinators() {
+        let questions = admissions.takeQuestions()
+        guard !questions.isEmpty else { return }
+        partition.shard.hooks.callCoordinators(questions) { [partition] call, reply in
+            partition.shard.submit(.admitted(partition, call, reply))
+        }
+    }
+
+    /// Takes a coordinator's reply to a question about waiting batches.
+    func note(_ reply: TransactionReply, to call: TransactionCall) {
+        refuse(admissions.note(reply, to: call), Fault(reply.error ?? .unavailable, of: call.id))
+    }
+
+    /// Fails the batches that wait for the coordinators of their transactions.
+    func refuseUnadmitted(_ fault: Fault) { refuse(admissions.takeStale(at: nil), fault) }
+
+    /// Fails batches that were taken from the inbox.
+    private func refuse(_ entries: [Inbox.Entry], _ fault: @autoclosure () -> Fault) {
+        guard !entries.isEmpty else { return }
+        let fault = fault()
+        for entry in entries { entry.pending.complete(.failure(fault)) }
+        release(entries.reduce(0) { $0 + $1.buffer.count })
+    }
+
+    private func release(_ bytes: Int) {
+        let waiters = partition.inbox.withLock { $0.release(bytes) }
+        for waiter in waiters { waiter() }
     }
 
     private func append(
@@ -99,17 +135,17 @@ final class PartitionReplica {
                 max($0, BatchHeader(reading: $1.buffer.bytes).maxTimestamp)
             }
         var failure: LogError?
+        var parkedBytes = 0
         do throws(ProposalRefusal) {
-            let result = try node.append(entries.map(\.buffer), bytes: bytes, to: replica)
+            let result = try admissions.append(entries, bytes: bytes, to: replica, of: node)
             failure = result.failure
             if let failure { beforeRefusing(failure) }
-            settle(entries, result, taken: taken, now: node.now.wall)
+            parkedBytes = settle(entries, result, taken: taken, now: node.now.wall)
         } catch {
             let fault = fault(for: error)
             for entry in entries { entry.pending.complete(.failure(fault)) }
         }
-        let waiters = partition.inbox.withLock { $0.release(bytes) }
-        for waiter in waiters { waiter() }
+        release(bytes - parkedBytes)
         return (bytes, failure)
     }
 
@@ -120,29 +156,24 @@ final class PartitionReplica {
 
     /// Fails the batches that were meant for an earlier term, and returns the others.
     private func refuseLate(_ entries: [Inbox.Entry]) -> [Inbox.Entry] {
-        let late = entries.filter(isLate)
-        for entry in late { entry.pending.complete(.failure(notLeader)) }
-        let bytes = late.reduce(0) { $0 + $1.buffer.count }
-        let waiters = partition.inbox.withLock { $0.release(bytes) }
-        for waiter in waiters { waiter() }
+        refuse(entries.filter(isLate), notLeader)
         return entries.filter { !isLate($0) }
     }
 
     /// Fails the batches that stay in the inbox, as on a full disk.
     func refuseWaiting(_ fault: Fault) {
-        let entries = partition.inbox.withLock { $0.takeAll() }
-        for entry in entries { entry.pending.complete(.failure(fault)) }
-        let bytes = entries.reduce(0) { $0 + $1.buffer.count }
-        let waiters = partition.inbox.withLock { $0.release(bytes) }
-        for waiter in waiters { waiter() }
+        refuse(admissions.takeStale(at: nil) + partition.inbox.withLock { $0.takeAll() }, fault)
         isHeldBack = false
     }
 
-    /// Keeps the batches that the node will answer, and fails the others.
+    /// Keeps the batches that the node will answer or that wait for admission, and fails the others.
+    ///
+    /// - Returns: The size of those that wait for admission.
     private func settle(
         _ entries: [Inbox.Entry], _ result: Log.AppendResult, taken: Moment, now: Timestamp
-    ) {
+    ) -> Int {
         let written = Moment.now
+        var parkedBytes = 0
         for (number, entry) in entries.enumerated() {
             guard number < result.outcomes.count else {
                 entry.pending.complete(.failure(fault(for: result.failure ?? .closed)))
@@ -163,6 +194,10 @@ final class PartitionReplica {
                         start: .init(arrived: entry.arrived, taken: taken, written: written),
                         traces: entry.traces))
             case .refused(let error):
+                if admissions.park(entry, after: error, at: replica) {
+                    parkedBytes += entry.buffer.count
+                    continue
+                }
                 let fault = Fault(error, of: partition.name)
                 guard fault.code == .outOfOrderSequence else {
                     entry.pending.complete(.failure(fault))
@@ -177,6 +212,7 @@ final class PartitionReplica {
                 }
             }
         }
+        return parkedBytes
     }
 
     /// Completes the first appends that have no outcome yet.
@@ -275,6 +311,7 @@ final class PartitionReplica {
     /// Publishes like ``publish()``, but leaves it to the caller to wake the readers of many partitions.
     func publish(wakingLater readers: inout [ChangeQueue.Callback]) {
         arrivals.look(at: replica, of: partition)
+        refuse(admissions.takeStale(at: replica), notLeader)
         let failure = failure
         let state: PartitionState =
             failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
@@ -333,6 +370,7 @@ final class PartitionReplica {
     /// Fails the calls that the node had not answered when the replica was removed.
     func failUnanswered(_ fault: Fault? = nil) {
         let fault = fault ?? uncertainty
+        refuseUnadmitted(fault)
         while let batch = unanswered.popFirst() {
             _ = watch.answerNext()
             batch.pending.complete(.failure(fault))

@@ -80,7 +80,7 @@ final class CompactionLedger {
         let history = (logs[replica.group] ?? [:]).sorted { $0.key < $1.key }.map(\.value)
         let missing = history.filter { entry in
             let offset = entry.record.offset
-            return offset >= snapshot.logStartOffset && offset < snapshot.highWatermark
+            return offset >= snapshot.logStartOffset && offset < snapshot.lastStableOffset
                 && !present.contains(offset)
         }
         for entry in missing where !mayHaveLost {

@@ -3,12 +3,14 @@
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
+internal import Coordination
 internal import Faults
 internal import GroupCore
 internal import HostCore
 internal import RaftCore
 internal import Records
 internal import Replication
+internal import TransactionCore
 
 /// Compares the servers with the committed state, after the faults have ended.
 struct Convergence {
@@ -76,6 +78,25 @@ struct Convergence {
             try expect(
                 processes.contains { $0.coordinators.core(of: log) != nil },
                 "partition \(log.partition) of the groups has no coordinator")
+        }
+        try checkTransactions()
+    }
+
+    /// Throws while any transaction is open, at its coordinator or at a participant.
+    private func checkTransactions() throws(Difference) {
+        for replica in processes.flatMap(\.shards.replicas) {
+            try expect(
+                replica.log.lastStableOffset == replica.log.highWatermark,
+                "a transaction hangs in \(replica.name)")
+        }
+        for log in groupLogs {
+            for core in processes.compactMap({ $0.coordinators.core(of: log) }) {
+                try expect(
+                    core.groups.openTransactions.isEmpty, "offsets of a transaction stay pending")
+                try expect(
+                    core.transactions.states { $0.current != nil }.isEmpty,
+                    "a transaction does not end")
+            }
         }
     }
 
@@ -225,9 +246,15 @@ struct Convergence {
         }
         for log in groupLogs {
             for core in processes.compactMap({ $0.coordinators.core(of: log) }) {
-                world.offsets.check(core, of: log, before: Term(.max), in: state)
+                world.offsets.check(core.groups, of: log, before: Term(.max), in: state)
             }
         }
+        guard world.plan.hasTransactions else { return }
+        world.transactions.check(
+            partitions.filter { $0.topic.id != GroupsTopic.id }.flatMap { replicas(of: $0.group) },
+            groupLogs.flatMap { log in
+                processes.compactMap { $0.coordinators.core(of: log)?.groups }
+            }, in: state)
     }
 
     /// Throws unless each server names a leader that clients can reach, while one link is cut.

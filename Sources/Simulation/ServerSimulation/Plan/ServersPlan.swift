@@ -54,6 +54,8 @@ struct ServersPlan {
     let journalSizeMax: UInt64
     /// `nil` for topics without compaction.
     let compaction: CompactionPlan?
+    /// Whether transactional producers run beside the others.
+    let hasTransactions: Bool
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, _ options: ServersOptions) {
@@ -100,6 +102,7 @@ struct ServersPlan {
         if isOld { limits.configurationsMax = 3 }
         journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
         compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
+        hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
     }
 
     /// Limits so small that each is reached.

@@ -8,20 +8,25 @@ internal import Disk
 internal import Faults
 internal import GroupCore
 internal import HostCore
+internal import Participation
+internal import RaftCore
 internal import Records
 internal import Replication
 internal import SimulationCore
+internal import TransactionCore
 
-/// Runs a ``Coordination/GroupNode`` for each log of consumer groups that a server leads.
+/// Runs a ``Coordination/JointNode`` for each log of consumer groups that a server leads.
 final class CoordinatorHost {
     /// A coordinator for one term of its log.
     private final class Tenure {
         let group: GroupID
         let term: Term
-        var node: GroupNode
-        var callers: [RequestID: (GroupResponse?) -> Void] = [:]
+        var node: JointNode
+        var callers: [RequestID: (JointCore.Response?) -> Void] = [:]
+        let timer: Alarm
 
-        init(_ group: GroupID, term: Term, node: GroupNode) {
+        init(_ group: GroupID, term: Term, node: JointNode, timer: Alarm) {
+            self.timer = timer
             self.group = group
             self.term = term
             self.node = node
@@ -35,7 +40,7 @@ final class CoordinatorHost {
     private var terms: [GroupID: Term] = [:]
     private var tenures: [Tenure] = []
     /// The facts to move.
-    private var former: GroupCore?
+    private var former: JointCore?
     private var requestCount: UInt64 = 0
 
     init(_ process: ServerProcess) { self.process = process }
@@ -70,7 +75,7 @@ final class CoordinatorHost {
             place: ReplicaPlace(only: process.identity.replica), hasPeers: false)
         let log = try process.shards.thread(of: spec.group).openInternal(spec)
         guard process.hasPeers else { return }
-        var core = GroupCore(settings: GroupSettings(), seed: 0)
+        var core = JointCore(groups: GroupSettings(), seed: 0)
         try log.forEachRecord(from: .zero, of: spec.name) { record throws(Fault) in
             try core.replay(Fact(record))
         }
@@ -83,7 +88,7 @@ final class CoordinatorHost {
     // MARK: Serving
 
     /// The core that serves a log here; `nil` if none does.
-    func core(of group: GroupID) -> GroupCore? {
+    func core(of group: GroupID) -> JointCore? {
         guard let tenure = tenures.first(where: { $0.group == group }),
             case .serving = tenure.node.phase
         else { return nil }
@@ -107,9 +112,11 @@ final class CoordinatorHost {
         guard !isMoving, let term = terms[group],
             let log = process.shards.replica(of: group)?.log.snapshot
         else { return }
-        let core = GroupCore(settings: GroupSettings(), seed: process.random.next())
-        var node = GroupNode(core, snapshotSizeMin: process.world.plan.groupSnapshotBytes)
-        var effects: [GroupNode.Effect] = []
+        var settings = GroupSettings()
+        settings.inquiryInterval = TransactionPort.inquiryInterval
+        let core = JointCore(groups: settings, seed: process.random.next())
+        var node = JointNode(core, snapshotSizeMin: process.world.plan.groupSnapshotBytes)
+        var effects: [JointNode.Effect] = []
         do throws(Fault) {
             let end = try log.forEachRecord(from: .zero, of: GroupsTopic.name) {
                 record throws(Fault) in try node.replay(record)
@@ -125,9 +132,9 @@ final class CoordinatorHost {
         }
         if !process.machine.isLost {
             process.world.offsets.check(
-                node.core, of: group, before: term, in: process.world.history.state)
+                node.core.groups, of: group, before: term, in: process.world.history.state)
         }
-        let tenure = Tenure(group, term: term, node: node)
+        let tenure = Tenure(group, term: term, node: node, timer: Alarm(process))
         tenures.append(tenure)
         perform(effects, of: tenure)
     }
@@ -140,6 +147,29 @@ final class CoordinatorHost {
     func request(
         _ request: GroupRequest, of group: GroupID,
         then reply: @escaping (GroupResponse?, Term) -> Void
+    ) {
+        self.request(.group(request), of: group) { response, term in
+            guard case .group(let own)? = response else { return reply(nil, term) }
+            reply(own, term)
+        }
+    }
+
+    /// Passes a request about a transaction to the coordinator of a log.
+    func request(
+        _ request: TransactionRequest, of group: GroupID,
+        then reply: @escaping (TransactionReply) -> Void
+    ) {
+        self.request(JointCore.Request.transaction(request), of: group) { response, _ in
+            guard case .transaction(let own)? = response else {
+                return reply(.refused(.unavailable))
+            }
+            reply(own)
+        }
+    }
+
+    private func request(
+        _ request: JointCore.Request, of group: GroupID,
+        then reply: @escaping (JointCore.Response?, Term) -> Void
     ) {
         guard let tenure = tenures.first(where: { $0.group == group }) else {
             return reply(nil, .zero)
@@ -154,14 +184,14 @@ final class CoordinatorHost {
         for tenure in tenures { pass(.topicDeleted(topic.number), to: tenure) }
     }
 
-    private func pass(_ input: GroupNode.Input, to tenure: Tenure) {
-        var effects: [GroupNode.Effect] = []
+    private func pass(_ input: JointNode.Input, to tenure: Tenure) {
+        var effects: [JointNode.Effect] = []
         tenure.node.receive(.tick, at: time, into: &effects)
         tenure.node.receive(input, at: time, into: &effects)
         perform(effects, of: tenure)
     }
 
-    private func perform(_ effects: [GroupNode.Effect], of tenure: Tenure) {
+    private func perform(_ effects: [JointNode.Effect], of tenure: Tenure) {
         for effect in effects {
             switch effect {
             case .answer(let id, let response):
@@ -171,7 +201,7 @@ final class CoordinatorHost {
                 caller(response)
             case .append(let batch, let id):
                 process.shards.thread(of: tenure.group).append(
-                    batch, to: tenure.group, inTerm: tenure.term
+                    batch, to: tenure.group, inTerm: tenure.term, usesReserve: id.usesReserve
                 ) {
                     [self] result in
                     process.after(0) { [self] in
@@ -183,7 +213,40 @@ final class CoordinatorHost {
                 process.shards.thread(of: tenure.group).deleteRecords(
                     of: tenure.group, before: offset)
             case .confirmDeleted(let topics): confirmDeleted(topics, for: tenure)
+            case .errand(let errand): run(errand, for: tenure)
+            case .observe(.transaction(let observation)):
+                process.trace("\(observation)")
+                process.world.transactions.note(observation)
             case .observe, .appendFailed, .snapshotFailed: break
+            }
+        }
+        guard process.world.plan.hasTransactions, let deadline = tenure.node.nextDeadline else {
+            return
+        }
+        tenure.timer.set(after: max(0, deadline - process.time.milliseconds)) {
+            [self, weak tenure] in
+            if let tenure { pass(.tick, to: tenure) }
+        }
+    }
+
+    private func run(_ errand: Errand, for tenure: Tenure) {
+        let report: (Errand.Result) -> Void = { [self] result in
+            process.after(0) { [self] in pass(.errandEnded(result), to: tenure) }
+        }
+        switch errand {
+        case .call(let calls): process.transactions.send(calls) { report(.replied($0, $1)) }
+        case .confirmLeadership:
+            process.shards.thread(of: tenure.group).confirmLeadership(of: tenure.group) {
+                [process] result in
+                let term = process.shards.replica(of: tenure.group)?.raft.term
+                report(.confirmed((try? result.get()) != nil && term == tenure.term))
+            }
+        case .allocateProducerID:
+            process.control.request("allocate") { node, done throws(Fault) in
+                try node.producerIDs.allocateTransactional(then: done)
+            } reply: { [process] (result: Result<Int64, Fault>) in
+                if case .success(let id) = result { process.world.records.noteProducerID(id) }
+                report(.allocated(try? result.get()))
             }
         }
     }
@@ -209,9 +272,9 @@ final class CoordinatorHost {
         }
         var batchers = Array(
             repeating: FactBatcher(timestamp: process.time.wall), count: GroupsTopic.partitionCount)
-        for record in GroupRecords(former) {
+        for fact in former.snapshotFacts {
             // The few facts of a run fill no batch.
-            _ = batchers[GroupsTopic.partition(of: record.groupID)].add(Fact(record))
+            _ = batchers[GroupsTopic.partition(of: fact.subject)].add(fact)
         }
         copy(batchers.indices.map { batchers[$0].flush() }[...])
     }

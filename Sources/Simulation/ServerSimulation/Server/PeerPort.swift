@@ -98,8 +98,13 @@ final class PeerPort {
             let dismissal = receiver.policy.judge.dismissal(
                 of: connection.introduction(to: receiver))
             let caller = PeerCaller { dismissal.map { Fault(.dataDirectoryUnusable, $0.reason) } }
-            receiver.control.answer(kind, payload, from: caller) { result in
+            let respond: Completion<[UInt8]> = { result in
                 network.send(over: connection, from: receiver) { $0.peers.finish(number, result) }
+            }
+            if kind == PeerCallKind.transactionSteps.rawValue {
+                receiver.transactions.answer(payload, then: respond)
+            } else {
+                receiver.control.answer(kind, payload, from: caller, then: respond)
             }
         }
         process.after(Int64(timeout / .milliseconds(1))) { [self] in

@@ -5,6 +5,7 @@ internal import ControlCore
 internal import DequeModule
 internal import Faults
 internal import HostCore
+internal import Participation
 internal import RaftCore
 internal import Records
 internal import Replication
@@ -20,8 +21,9 @@ final class ReplicaCallers {
         var isRelaxed: Bool
     }
 
-    struct Append {
-        var batch: BatchBuffer
+    struct Append: QueuedBatch {
+        var buffer: BatchBuffer
+        var part: TransactionPart?
         /// The only term in which it may be appended; `nil` for any.
         var term: Term?
         var completion: Completion<Appended>
@@ -34,6 +36,9 @@ final class ReplicaCallers {
     var leadingTerm: Term?
     /// The offset up to which the ``CompactionLedger`` has read the log.
     var readEnd = Offset.zero
+    /// The same for the ``TransactionLedger``.
+    var stableEnd = Offset.zero
+    var admissions = ReplicaAdmissions<Append>()
     /// The batches that the node has not taken yet.
     var queued: [Append] = []
 
@@ -45,15 +50,17 @@ final class ReplicaCallers {
 
     init(_ spec: ReplicaSpec) { self.spec = spec }
 
+    var hasBatches: Bool { !queued.isEmpty || admissions.hasGrants }
+
     /// Gives the queued batches to the node, if it takes them.
     func appendQueued(to replica: Replica, of node: ReplicaNode) {
-        guard !queued.isEmpty else { return }
-        let bytes = queued.reduce(0) { $0 + $1.batch.count }
+        guard hasBatches else { return }
+        let bytes = queued.reduce(0) { $0 + $1.buffer.count }
         guard replica.log.failure != nil || node.takesBatches(of: bytes, for: replica) else {
             return
         }
         var appends: [Append] = []
-        for append in takeQueued() {
+        for append in admissions.takeGranted(at: replica) + takeQueued() {
             if append.term ?? replica.raft.term == replica.raft.term {
                 appends.append(append)
             } else {
@@ -61,9 +68,9 @@ final class ReplicaCallers {
             }
         }
         guard !appends.isEmpty else { return }
-        let counts = appends.map { Int64(BatchHeader(reading: $0.batch.bytes).recordCount) }
+        let counts = appends.map { Int64(BatchHeader(reading: $0.buffer.bytes).recordCount) }
         do throws(ProposalRefusal) {
-            let result = try node.append(appends.map(\.batch), bytes: bytes, to: replica)
+            let result = try admissions.append(appends, bytes: bytes, to: replica, of: node)
             for (place, append) in appends.enumerated() {
                 guard place < result.outcomes.count else {
                     append.completion(.failure(Fault(result.failure ?? .closed, of: spec.name)))
@@ -88,6 +95,7 @@ final class ReplicaCallers {
                 isRelaxed: replica.syncing != .always || !replica.isSynced)
             unanswered.append((appended, append.completion))
         case .refused(let error):
+            if admissions.park(append, after: error, at: replica) { return }
             let fault = Fault(error, of: spec.name)
             guard fault.code == .outOfOrderSequence, !replica.isAlone else {
                 return append.completion(.failure(fault))
@@ -123,7 +131,9 @@ final class ReplicaCallers {
     }
 
     func refuseQueued(_ fault: Fault) {
-        for append in takeQueued() { append.completion(.failure(fault)) }
+        for append in admissions.takeStale(at: nil) + takeQueued() {
+            append.completion(.failure(fault))
+        }
     }
 
     /// Fails all callers of a replica that was removed from its node.

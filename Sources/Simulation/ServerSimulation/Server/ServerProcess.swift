@@ -28,6 +28,7 @@ final class ServerProcess {
     private(set) lazy var control = ControlThread(self)
     private(set) lazy var coordinators = CoordinatorHost(self)
     private(set) lazy var peers = PeerPort(self)
+    private(set) lazy var transactions = TransactionPort(self)
     private var hasEnded = false
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.

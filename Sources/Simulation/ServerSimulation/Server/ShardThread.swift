@@ -7,6 +7,7 @@ internal import DequeModule
 internal import Disk
 internal import Faults
 internal import HostCore
+internal import Participation
 internal import RaftCore
 internal import Records
 internal import Replication
@@ -60,6 +61,7 @@ final class ShardThread {
         if let plan = process.world.plan.compaction {
             host?.cleaner.configure(plan.cleaner, seed: process.random.next())
         }
+        host?.inquiries.interval = TransactionPort.inquiryInterval
         for record in records where !record.isForgotten { self.records[record.group] = record }
     }
 
@@ -262,15 +264,32 @@ final class ShardThread {
 
     func append(
         _ batch: BatchBuffer, to group: GroupID, inTerm term: Term? = nil,
+        as part: TransactionPart? = nil, usesReserve: Bool = false,
         then completion: @escaping Completion<ReplicaCallers.Appended>
     ) {
         submit { [self] host in
-            guard reported.isFull != true else { return completion(.failure(Self.diskFull)) }
+            guard reported.isFull != true || usesReserve else {
+                return completion(.failure(Self.diskFull))
+            }
             guard let replica = host.node.replica(of: group), let callers = replica.callers else {
                 return completion(.failure(ReplicaCallers.notLeader))
             }
-            callers.queued.append(.init(batch: batch, term: term, completion: completion))
-            callers.appendQueued(to: replica, of: host.node)
+            callers.queued.append(
+                .init(buffer: batch, part: part, term: term, completion: completion))
+            appendQueued(to: replica, of: host)
+        }
+    }
+
+    private func appendQueued(to replica: Replica, of host: ReplicaHost) {
+        guard let callers = replica.callers else { return }
+        callers.appendQueued(to: replica, of: host.node)
+        process.transactions.send(callers.admissions.takeQuestions()) { [self] call, reply in
+            submit { [self] host in
+                for append in callers.admissions.note(reply, to: call) {
+                    append.completion(.failure(Fault(reply.error ?? .unavailable, of: call.id)))
+                }
+                appendQueued(to: replica, of: host)
+            }
         }
     }
 
@@ -426,6 +445,9 @@ final class ShardThread {
                     world.compactions.check(replica, mayHaveLost: mayDiffer)
                 }
             }
+            if world.plan.hasTransactions, replica.group.topic != GroupsTopic.id {
+                callers.stableEnd = world.transactions.read(replica, from: callers.stableEnd)
+            }
             if term != nil, term != callers.leadingTerm {
                 world.records.checkLeader(replica)
                 world.replicas.checkEpoch(of: replica)
@@ -433,8 +455,11 @@ final class ShardThread {
         }
         if term != callers.leadingTerm { process.coordinators.note(replica.group, leading: term) }
         (callers.start, callers.leadingTerm) = (replica.log.logStartOffset, term)
-        guard !callers.queued.isEmpty else { return }
-        submit { replica.callers?.appendQueued(to: replica, of: $0.node) }
+        for append in callers.admissions.takeStale(at: replica) {
+            append.completion(.failure(ReplicaCallers.notLeader))
+        }
+        guard callers.hasBatches else { return }
+        submit { [self] in appendQueued(to: replica, of: $0) }
     }
 
     private func note(_ event: ReplicaEvent, of replica: Replica) {
@@ -461,6 +486,7 @@ final class ShardThread {
 
     private func look(at host: ReplicaHost) {
         _ = host.tend()
+        process.transactions.send(host.takeInquiries()) { _, _ in }
         runBacklog(host)
         let isFull = process.machine.isDiskFull
         host.node.writeAheadLog?.isShortOfSpace = isFull

@@ -175,6 +175,7 @@ final class ClusterOperator {
     private func lose(_ servers: Set<UInt32>, on machines: [Machine], survivors: [ServerProcess]) {
         lost = servers
         timeline.trace("servers \(lost.sorted()) are lost")
+        world.transactions.mayHaveLost = true
         for group in groups where needs(lost, group) {
             guard let placement = state.placement(of: group) else {
                 world.history.noteLoss(survivors: survivors)

@@ -100,17 +100,11 @@ final class Producer {
     }
 
     private func send(_ batch: Batch, as id: Int64, to process: ServerProcess) {
-        var (key, value): ([UInt8], [UInt8]) = ([], [])
-        key.appendBigEndian(id)
-        value.appendBigEndian(batch.serial)
-        var builder = BatchBuilder(capacity: 128)
-        builder.append(
-            key: batch.key.map { [$0] } ?? key, value: batch.deletes ? nil : value,
-            headers: batch.key == nil ? [] : [.init("producer", key), .init("serial", value)],
-            timestamp: Timestamp(milliseconds: World.epoch + batch.time))
-        let buffer = builder.finish(nextCapacity: 0)
-        BatchHeader.number(
-            buffer.mutableBytes, producerID: id, epoch: 0, baseSequence: batch.sequence)
+        let buffer = Record(
+            producer: id, serial: batch.serial, time: batch.time, key: batch.key,
+            deletes: batch.deletes
+        )
+        .batch(of: ProducerIdentity(id: id, epoch: 0), sequence: batch.sequence)
         process.shards.thread(of: batch.group).append(buffer, to: batch.group) { [self] result in
             if case .success(let appended) = result {
                 process.trace(
@@ -145,6 +139,32 @@ final class Producer {
 }
 
 extension Record {
+    /// A record that names its origin.
+    ///
+    /// - Parameters:
+    ///   - key: The key in a run with compaction.
+    ///   - deletes: Whether the record is a tombstone.
+    init(producer: Int64, serial: UInt64, time: Int64, key: UInt8?, deletes: Bool) {
+        var (id, value): ([UInt8], [UInt8]) = ([], [])
+        id.appendBigEndian(producer)
+        value.appendBigEndian(serial)
+        self.init(
+            key: key.map { [$0] } ?? id, value: deletes ? nil : value,
+            headers: key == nil ? [] : [.init("producer", id), .init("serial", value)],
+            timestamp: Timestamp(milliseconds: World.epoch + time))
+    }
+
+    /// A batch of this record alone.
+    func batch(of producer: ProducerIdentity, sequence: Int32) -> BatchBuffer {
+        var builder = BatchBuilder(capacity: 128)
+        builder.append(self)
+        let buffer = builder.finish(nextCapacity: 0)
+        BatchHeader.number(
+            buffer.mutableBytes, producerID: producer.id, epoch: producer.epoch,
+            baseSequence: sequence)
+        return buffer
+    }
+
     /// The id of the ``Producer`` that has sent the record, and the record's serial number.
     var origin: (producer: [UInt8], serial: UInt64) {
         let (producer, serial) =

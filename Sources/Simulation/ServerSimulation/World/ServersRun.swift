@@ -68,6 +68,7 @@ struct ServersRun {
         // The timeline keeps the clients.
         for number in 0..<(plan.compaction == nil ? 3 : 8) { _ = Producer(number, in: world) }
         _ = Committer(in: world)
+        for number in 0..<(plan.hasTransactions ? 3 : 0) { _ = Transactor("x\(number)", in: world) }
         cluster.keepUp()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
             timeline.after(act.time) {

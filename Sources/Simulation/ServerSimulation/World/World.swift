@@ -18,6 +18,7 @@ final class World {
     let records: RecordLedger
     let compactions: CompactionLedger
     let offsets: OffsetLedger
+    let transactions: TransactionLedger
     let replicas: ReplicaLedger
     var random: SplitMix64
     /// Whether the faults have ended.
@@ -42,6 +43,7 @@ final class World {
         compactions = CompactionLedger(timeline)
         records = RecordLedger(timeline, skewMax: plan.skewMax, compactions: compactions)
         offsets = OffsetLedger(timeline)
+        transactions = TransactionLedger(timeline, compactions: compactions)
         replicas = ReplicaLedger(timeline)
         history = MetadataHistory(timeline)
         self.random = random

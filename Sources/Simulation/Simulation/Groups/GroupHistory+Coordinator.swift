@@ -145,6 +145,8 @@ extension GroupHistory {
             case .offset(let group, let partition, _):
                 models[Self.number(group)].partitions[Int(partition.partition)]
                     .settle(append.token)
+            // These histories have no transactions.
+            case .pending: break
             }
         }
     }

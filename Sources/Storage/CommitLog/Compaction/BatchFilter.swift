@@ -8,19 +8,20 @@ struct BatchFilter {
     enum Verdict {
         case unchanged
         case removed
-        /// A thinned or an empty batch, or one without its expired producer.
+        /// A thinned or an empty batch, or one without its expired producer or its transaction.
         case replaced([UInt8])
     }
 
     /// The records from here on are all kept.
     let end: Offset
-    /// Tombstones below this offset are removed.
+    /// Tombstones and markers below this offset are removed.
     let purgeOffset: Offset
     let producers: ProducerTable
+    let aborted: AbortedRanges.Lookup
     let offsets: OffsetMap
     /// A larger batch fails the pass if it has to change.
     let sizeMax: Int
-    /// The first tombstone that was kept.
+    /// The first tombstone or marker that was kept.
     private(set) var firstTombstone: Offset?
 
     /// The records that remain of a batch.
@@ -35,6 +36,7 @@ struct BatchFilter {
     mutating func judge(_ batch: UnsafeRawBufferPointer) throws(BatchError) -> Verdict {
         let header = unsafe BatchHeader(reading: batch)
         guard header.baseOffset < end else { return .unchanged }
+        guard !header.attributes.isControl else { return judge(marker: header) }
         let window = header.isOfProducer ? producers.window(of: header.producerID) : nil
         // A new replica would take an old sequence number of a forgotten producer for its last one.
         let isOrphan = header.isOfProducer && window == nil
@@ -42,13 +44,16 @@ struct BatchFilter {
         return try unsafe BatchContent.withRecords(
             section, of: header, sizeMax: RecordBatch.openedSizeMax
         ) { records throws(BatchError) in
-            let kept = try unsafe survivors(among: records, of: header)
+            let kept =
+                aborted.contains(header)
+                ? Survivors() : try unsafe survivors(among: records, of: header)
             // New replicas learn the producer's sequence numbers, and consumers reach the end.
             guard
                 kept.count > 0 || window?.hasBatch(at: header.baseOffset) == true
                     || header.endOffset == end
             else { return .removed }
-            guard kept.count < header.recordCount || isOrphan else { return .unchanged }
+            guard kept.count < header.recordCount || isOrphan || header.attributes.isTransactional
+            else { return .unchanged }
             var bytes = unsafe [UInt8](batch[..<BatchHeader.size])
             if kept.count == header.recordCount {
                 unsafe bytes.append(contentsOf: section)
@@ -62,6 +67,15 @@ struct BatchFilter {
             Self.seal(&bytes, with: kept, header, dropsProducer: isOrphan)
             return .replaced(bytes)
         }
+    }
+
+    /// A marker is never emptied, since some clients fail on that.
+    private mutating func judge(marker header: BatchHeader) -> Verdict {
+        guard header.baseOffset < purgeOffset else {
+            firstTombstone = firstTombstone ?? header.baseOffset
+            return .unchanged
+        }
+        return header.endOffset == end ? .unchanged : .removed
     }
 
     private mutating func survivors(
@@ -111,6 +125,8 @@ struct BatchFilter {
     }
 
     /// Sets the fields that follow from the records; an empty batch has no codec and no timestamp.
+    ///
+    /// Committed records leave their transaction, so that they need no marker.
     private static func seal(
         _ bytes: inout [UInt8], with kept: Survivors, _ header: BatchHeader, dropsProducer: Bool
     ) {
@@ -120,7 +136,9 @@ struct BatchFilter {
                 unsafe BatchHeader.number(batch, producerID: -1, epoch: -1, baseSequence: -1)
             }
             unsafe BatchHeader.seal(
-                batch, attributes: kept.count > 0 ? header.attributes : .init(codec: .none),
+                batch,
+                attributes: kept.count > 0
+                    ? header.attributes.with(isTransactional: false) : .init(codec: .none),
                 maxTimestamp: kept.count > 0 ? kept.maxTimestamp : .none)
         }
     }

@@ -43,6 +43,7 @@ package final class CleaningPass: @unchecked Sendable {
         let dirty: Range<Offset>
         let purgeOffset: Offset
         let producers: ProducerTable
+        let aborted: AbortedRanges
         /// The last entry that the producers include, and its term.
         let last: (index: LogIndex, term: Term?)
         let state: CleaningState
@@ -70,6 +71,7 @@ package final class CleaningPass: @unchecked Sendable {
     private var random: SplitMix64
     private var source = FrameSource([])
     private var offsets: OffsetMap?
+    private var aborted = AbortedRanges.Lookup()
     private var filter: BatchFilter?
     private var writer: CleanedStoreWriter?
 
@@ -134,6 +136,7 @@ package final class CleaningPass: @unchecked Sendable {
 
     private func start() {
         let dirty = plan.dirty
+        aborted = plan.aborted.lookup(from: .zero, to: dirty.upperBound)
         offsets = OffsetMap(
             keysMax: min(dirty.upperBound.distance(from: dirty.lowerBound), limits.memory),
             memory: limits.memory, hasher: SipHash(key: (random.next(), random.next())))
@@ -149,7 +152,7 @@ package final class CleaningPass: @unchecked Sendable {
             }
             guard frame.kind == .batch, frame.endOffset > plan.dirty.lowerBound else { continue }
             let overflow = try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
-                try unsafe offsets?.insert(batch: batch, within: plan.dirty)
+                try unsafe offsets?.insert(batch: batch, within: plan.dirty, except: aborted)
             }
             if let overflow { return endMapping(at: overflow) }
         }
@@ -158,8 +161,8 @@ package final class CleaningPass: @unchecked Sendable {
     private func endMapping(at end: Offset) {
         filter = offsets.take().map {
             BatchFilter(
-                end: end, purgeOffset: plan.purgeOffset, producers: plan.producers, offsets: $0,
-                sizeMax: limits.batchSizeMax)
+                end: end, purgeOffset: plan.purgeOffset, producers: plan.producers,
+                aborted: aborted, offsets: $0, sizeMax: limits.batchSizeMax)
         }
         phase = .choosing
     }
@@ -197,6 +200,7 @@ package final class CleaningPass: @unchecked Sendable {
     }
 
     private func verdict(on frame: FrameHeader) throws(LogError) -> BatchFilter.Verdict {
+        if frame.kind == .begin, frame.baseOffset < filter?.end ?? .zero { return .removed }
         guard frame.kind == .batch else { return .unchanged }
         return try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
             try unsafe filter?.judge(batch) ?? .unchanged
@@ -265,9 +269,12 @@ package final class CleaningPass: @unchecked Sendable {
 extension OffsetMap {
     /// Notes the records of a batch within some offsets; returns the first one that does not fit.
     fileprivate mutating func insert(
-        batch: UnsafeRawBufferPointer, within offsets: Range<Offset>
+        batch: UnsafeRawBufferPointer, within offsets: Range<Offset>,
+        except aborted: AbortedRanges.Lookup
     ) throws(BatchError) -> Offset? {
         let header = unsafe BatchHeader(reading: batch)
+        // The key of a marker is no key of the topic (KAFKA-14055).
+        guard !header.attributes.isControl, !aborted.contains(header) else { return nil }
         return try unsafe BatchContent.withRecords(
             RecordBatch.records(of: batch), of: header, sizeMax: RecordBatch.openedSizeMax
         ) { records throws(BatchError) in

@@ -118,11 +118,11 @@ extension Log {
             return FrameSource.Input(
                 segment: closed[number], nextIndex: next.baseIndex, nextOffset: next.baseOffset)
         }
-        producers.expire(now: producerTime)
+        expireProducers()
         let plan = CleaningPass.Plan(
             directory: directory, fileSystem: fileSystem, group: group, settings: settings,
             inputs: inputs, dirty: cleanOffset..<end, purgeOffset: purgeOffset,
-            producers: producers,
+            producers: producers, aborted: transactions.aborted,
             last: (lastIndex, term(at: lastIndex)), state: cleaning)
         return CleaningPass(plan, limits: limits, seed: seed)
     }
@@ -138,8 +138,9 @@ extension Log {
         guard mayClean, let compaction = settings.compaction else { return nil }
         let stable = closed.indices.prefix { number in
             let next = header(after: number)
-            // An unsynced value must not displace a synced one.
+            // Neither an unsynced value nor that of an open transaction may displace another one.
             return next.baseIndex <= durable.index.next
+                && next.baseIndex <= transactions.entries.first?.index ?? .max
                 && next.baseOffset <= lastCheckpoint?.segment ?? .zero
         }
         let aged = stable.prefix { number in

@@ -91,7 +91,7 @@ public struct LogEntry: Sendable {
         self.payload = payload
     }
 
-    /// Creates a control entry: a no-op, a configuration or a log start.
+    /// Creates a control entry: a no-op, a configuration, a log start or the beginning of a transaction.
     public init(
         _ kind: FrameHeader.Kind, term: Term, baseOffset: Offset, payload: [UInt8] = []
     ) {
@@ -161,6 +161,7 @@ public struct LogEntry: Sendable {
         if kind == .start, StartPayload.offset(payload.array, at: baseOffset) == nil {
             throw .implausible
         }
+        if kind == .begin, TransactionIdentity(payload: payload.array) == nil { throw .implausible }
         guard kind == .batch else { return }
         let header = unsafe BatchHeader(reading: payload.bytes)
         guard Int(header.lastOffsetDelta) + 1 == recordCount, header.maxTimestamp == maxTimestamp

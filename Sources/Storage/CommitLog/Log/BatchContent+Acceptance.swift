@@ -24,9 +24,11 @@ extension BatchContent {
 
     /// Checks a batch like ``accept(_:sizeMax:packedBy:)``, for a compacted log also that no key is null.
     package static func accept(
-        _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, requiresKeys: Bool
+        _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, requiresKeys: Bool,
+        isTransactional: Bool = false
     ) throws(BatchError) -> BatchBuffer {
-        let header = try unsafe RecordBatch.checkHeader(batch.bytes, sizeMax: sizeMax)
+        let header = try unsafe RecordBatch.checkHeader(
+            batch.bytes, sizeMax: sizeMax, isTransactional: isTransactional)
         return try unsafe withRecords(
             RecordBatch.records(of: batch.bytes), of: header,
             sizeMax: openedSizeMax(sizeMax)
@@ -34,7 +36,8 @@ extension BatchContent {
             let summary = try unsafe RecordBatch.summarize(records, of: header)
             if requiresKeys, let index = summary.firstKeyless { throw .missingKey(at: Int(index)) }
             let attributes = BatchAttributes(
-                codec: codec ?? header.attributes.codec ?? CompressionCodec.none)
+                codec: codec ?? header.attributes.codec ?? CompressionCodec.none
+            ).with(isTransactional: isTransactional)
             var result = batch
             if let codec = attributes.codec,
                 codec != header.attributes.codec || summary.firstIrregular != nil

@@ -69,7 +69,7 @@ struct BatchReader {
                 isHandedOver = true
                 return FetchedBatches(
                     memory: memory, slices: slices, nextOffset: nextOffset,
-                    logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark)
+                    of: snapshot)
             }
             if let damage { throw .damaged(damage) }
             guard read == count else {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
 internal import Disk
 internal import Records
 
@@ -14,6 +13,8 @@ struct EnvelopeWalk {
     private let segment: Segment
     /// Where the next frame begins.
     private(set) var position: UInt64
+    /// Whether invalid bytes were passed over.
+    private(set) var hasSkipped = false
     private var chunk: [UInt8] = []
     private var chunkStart: UInt64 = 0
 
@@ -45,33 +46,43 @@ struct EnvelopeWalk {
     /// The batch header is not verified.
     mutating func nextBatchHeader() throws(LogError) -> (FrameHeader, BatchHeader)? {
         guard let frame = try nextBatch() else { return nil }
+        return try batchHeader(of: frame).map { (frame, $0) }
+    }
+
+    /// The unverified header of the batch that was just returned; `nil` if it is cut short.
+    func batchHeader(of frame: FrameHeader) throws(LogError) -> BatchHeader? {
         let payload = position - UInt64(frame.payloadLength)
         let size = BatchHeader.size
         if payload >= chunkStart, payload + UInt64(size) <= chunkStart + UInt64(chunk.count) {
             let start = Int(payload - chunkStart)
-            let header = unsafe chunk.withUnsafeBytes { bytes in
+            return unsafe chunk.withUnsafeBytes { bytes in
                 unsafe BatchHeader(
                     reading: UnsafeRawBufferPointer(rebasing: bytes[start..<(start + size)]))
             }
-            return (frame, header)
         }
         let bytes = try onDisk { () throws(FileError) in
             try segment.store.bytes(at: payload, count: size)
         }
         guard bytes.count == size else { return nil }
-        return (frame, unsafe bytes.withUnsafeBytes { unsafe BatchHeader(reading: $0) })
+        return unsafe bytes.withUnsafeBytes { unsafe BatchHeader(reading: $0) }
     }
 
     /// The payload of the frame that was just returned; `nil` if it is damaged.
     func payload(of frame: FrameHeader) throws(LogError) -> [UInt8]? {
         let start = position - UInt64(frame.payloadLength)
         guard position <= segment.size else { return nil }
-        let bytes = try onDisk { () throws(FileError) in
-            try segment.store.bytes(at: start, count: frame.payloadLength)
-        }
-        guard bytes.count == frame.payloadLength, CRC32C.checksum(bytes) == frame.payloadChecksum
-        else { return nil }
-        return bytes
+        let bytes =
+            if start >= chunkStart, position <= chunkStart + UInt64(chunk.count) {
+                Array(chunk[Int(start - chunkStart)..<Int(position - chunkStart)])
+            } else {
+                try onDisk { () throws(FileError) in
+                    try segment.store.bytes(at: start, count: frame.payloadLength)
+                }
+            }
+        guard bytes.count == frame.payloadLength else { return nil }
+        // The kind of the flaw does not matter.
+        let isSound = unsafe bytes.withUnsafeBytes { (try? unsafe frame.check(payload: $0)) != nil }
+        return isSound ? bytes : nil
     }
 
     /// The next frame header; `nil` at the segment's end.
@@ -100,6 +111,7 @@ struct EnvelopeWalk {
             segment.store, group: segment.header.group, salt: segment.header.salt, from: position,
             end: segment.size)
         let damaged = position
+        hasSkipped = true
         let sound = try onDisk { () throws(FileError) in
             try scanner.seekFrame(from: damaged + 1)
         }

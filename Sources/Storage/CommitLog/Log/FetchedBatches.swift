@@ -48,13 +48,31 @@ public final class FetchedBatches: @unchecked Sendable {
     public let nextOffset: Offset
     /// The log start offset at the time of the read.
     public let logStartOffset: Offset
-    /// The high watermark at the time of the read.
+    /// The end of the readable records at the time of the read: the high watermark, or the last stable
+    /// offset for a read of committed records.
     public let highWatermark: Offset
 
-    init(
-        memory: BatchMemory, slices: [Range<Int>], nextOffset: Offset,
-        logStartOffset: Offset, highWatermark: Offset
+    /// The high watermark of the log, which a read of committed records may not reach.
+    package let uncommittedEnd: Offset
+    let aborted: AbortedRanges
+
+    /// Batches that were read from a snapshot.
+    convenience init(
+        memory: BatchMemory, slices: [Range<Int>], nextOffset: Offset, of snapshot: LogSnapshot
     ) {
+        self.init(
+            memory: memory, slices: slices, nextOffset: nextOffset,
+            logStartOffset: snapshot.logStartOffset,
+            highWatermark: snapshot.highWatermark, uncommittedEnd: snapshot.uncommittedEnd,
+            aborted: snapshot.aborted)
+    }
+
+    private init(
+        memory: BatchMemory, slices: [Range<Int>], nextOffset: Offset, logStartOffset: Offset,
+        highWatermark: Offset, uncommittedEnd: Offset, aborted: AbortedRanges
+    ) {
+        self.uncommittedEnd = uncommittedEnd
+        self.aborted = aborted
         self.memory = memory
         self.slices = slices
         self.nextOffset = nextOffset
@@ -64,6 +82,19 @@ public final class FetchedBatches: @unchecked Sendable {
 
     deinit {
         memory.release()
+    }
+
+    /// Some of the batches, in the same memory.
+    func keeping(_ kept: [Range<Int>]) -> FetchedBatches {
+        unsafe FetchedBatches(
+            memory: BatchMemory(memory.bytes, keptBy: self), slices: kept, nextOffset: nextOffset,
+            logStartOffset: logStartOffset, highWatermark: highWatermark,
+            uncommittedEnd: uncommittedEnd, aborted: aborted)
+    }
+
+    /// The header of the batch in one of the ``slices``.
+    func header(_ slice: Range<Int>) -> BatchHeader {
+        unsafe BatchHeader(reading: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))
     }
 
     /// The owner of the memory, if the caller supplied it.

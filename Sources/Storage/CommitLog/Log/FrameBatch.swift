@@ -15,8 +15,8 @@ struct FrameBatch {
     private let salt: UInt64
     private let term: Term
     private let durableIndex: LogIndex
-    /// Memory for the frame headers of replicated entries.
-    private var envelopes: EntryMemory?
+    /// Memory for the frame headers of entries without headroom.
+    private var envelopes: [EntryMemory] = []
 
     init(log: Log) {
         group = log.group
@@ -48,9 +48,9 @@ struct FrameBatch {
 
     /// Adds entries that already have offsets; the caller keeps them alive until the write.
     mutating func add(_ entries: ArraySlice<LogEntry>) {
-        precondition(envelopes == nil, "one row of entries a write")
+
         let room = EntryMemory(count: entries.count * FrameHeader.size)
-        envelopes = room
+        envelopes.append(room)
         for (number, entry) in entries.enumerated() {
             precondition(
                 entry.baseOffset == nextOffset,

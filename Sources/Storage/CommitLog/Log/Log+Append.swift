@@ -23,6 +23,8 @@ extension Log {
         public var outcomes: [AppendOutcome]
         /// Why the remaining batches have no outcome; none of them is in the log.
         public var failure: LogError?
+        /// The entries without records that were written, each before the outcome at a place.
+        package var controlEntries: [(place: Int, entry: LogEntry)] = []
     }
 
     /// Appends batches in order, each in its own frame.
@@ -37,21 +39,34 @@ extension Log {
     /// A failure is either ``LogError/diskFull(_:)``, after which the remaining batches can be
     /// retried, or ``LogError/failed(_:)``, after which the log accepts no more.
     public func append(_ batches: [BatchBuffer], now: Timestamp) -> AppendResult {
+        append(batches, as: [], now: now)
+    }
+
+    /// Appends batches like ``append(_:now:)``, some of which are parts of transactions.
+    ///
+    /// A marker whose transaction is not open becomes a no-op, and counts as a duplicate.
+    ///
+    /// - Parameter roles: The role of each batch; empty if none has one.
+    package func append(_ batches: [BatchBuffer], as roles: [TransactionRole?], now: Timestamp)
+        -> AppendResult
+    {
         var result = AppendResult(outcomes: [], failure: nil)
         result.outcomes.reserveCapacity(batches.count)
         var settled = 0
         do throws(LogError) {
-            try append(batches, now: now, &result.outcomes, settled: &settled)
+            try append(batches, as: roles, now: now, &result, settled: &settled)
         } catch {
             result.failure = error
             result.outcomes.removeLast(result.outcomes.count - settled)
+            result.controlEntries.removeAll { $0.place >= settled }
         }
         if settings.commitRule == .whenWritten, state == .open { highWatermark = nextOffset }
         return result
     }
 
     private func append(
-        _ batches: [BatchBuffer], now: Timestamp, _ outcomes: inout [AppendOutcome],
+        _ batches: [BatchBuffer], as roles: [TransactionRole?], now: Timestamp,
+        _ result: inout AppendResult,
         settled: inout Int
     ) throws(LogError) {
         try requireWritable()
@@ -61,19 +76,25 @@ extension Log {
             precondition(term > .zero, "nobody leads yet")
             clock = now
         }
-        producers.expire(now: producerTime)
+        expireProducers()
         var run = FrameBatch(log: self)
         defer { extendLifetime(batches) }
-        for batch in batches {
+        for (place, batch) in batches.enumerated() {
             var header = unsafe BatchHeader(reading: batch.bytes)
+            var begun: TransactionIdentity?
             if header.producerID >= 0 {
-                switch producers.judge(header) {
-                case .new: break
+                switch admission(of: header, as: roles.isEmpty ? nil : roles[place]) {
+                case .append: break
+                case .begin(let transaction): begun = transaction
+                case .confirm:
+                    add(.noOp, [], to: &run, &result)
+                    result.outcomes.append(.duplicate(run.nextOffset))
+                    continue
                 case .duplicate(let offset):
-                    outcomes.append(.duplicate(offset))
+                    result.outcomes.append(.duplicate(offset))
                     continue
                 case .refused(let error):
-                    outcomes.append(.refused(error))
+                    result.outcomes.append(.refused(error))
                     continue
                 }
             }
@@ -81,20 +102,33 @@ extension Log {
             let size = active.size + run.byteCount
             if shouldRoll(before: run.nextOffset, forSize: size + length, now: now) {
                 try write(run)
-                settled = outcomes.count
+                settled = place
                 try roll(now: now)
                 run = FrameBatch(log: self)
             }
-            outcomes.append(.appended(run.nextOffset))
+            if let begun { add(.begin, begun.payload, to: &run, &result) }
+            result.outcomes.append(.appended(run.nextOffset))
             // Record the batch now, so that later batches of this call are checked against it.
             if header.producerID >= 0 {
-                producers.note(header, at: run.nextOffset, now: producerTime)
+                unsafe noteProducer(of: batch.bytes, at: run.nextIndex, run.nextOffset)
             }
             if settings.stampsAppendTime { header = batch.stampAppendTime(now) }
             run.add(batch, header)
         }
         try write(run)
-        settled = outcomes.count
+        settled = batches.count
+    }
+
+    /// Adds an entry without records before the next outcome; the result keeps it alive.
+    private func add(
+        _ kind: FrameHeader.Kind, _ payload: [UInt8], to run: inout FrameBatch,
+        _ result: inout AppendResult
+    ) {
+        requireCaller()
+        let entry = LogEntry(kind, term: term, baseOffset: run.nextOffset, payload: payload)
+        noteProducer(of: entry, at: run.nextIndex)
+        result.controlEntries.append((result.outcomes.count, entry))
+        run.add([entry])
     }
 
     /// Writes a mark if the last frames do not state yet that they are durable.
@@ -131,6 +165,7 @@ extension Log {
             try put(run)
         } catch {
             producers.undo()
+            transactions.truncate(after: lastIndex)
             try undoWrite(error)
         }
         producers.commit()

@@ -16,6 +16,7 @@ extension Log {
         precondition(state == .readOnly, "a sound log commits what its owner says")
         commitIndex = lastIndex
         tail.removeThrough(lastIndex)
+        settleTransactions()
         highWatermark = max(highWatermark, nextOffset)
     }
 }

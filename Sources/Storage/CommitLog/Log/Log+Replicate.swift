@@ -55,15 +55,15 @@ extension Log {
         if shouldRoll(before: nextOffset, forSize: active.size + length, now: now) {
             try roll(now: now)
         }
-        producers.expire(now: producerTime)
+        expireProducers()
         var run = FrameBatch(log: self)
         run.add(entries)
-        for entry in entries where entry.kind == .batch {
-            let header = unsafe BatchHeader(reading: entry.payload.bytes)
-            guard header.isOfProducer else { continue }
-            producers.note(header, at: entry.baseOffset, now: producerTime)
-        }
         var index = nextIndex
+        for entry in entries {
+            noteProducer(of: entry, at: index)
+            index = index.advanced(by: entry.span)
+        }
+        index = nextIndex
         try write(run)
         for entry in entries {
             switch entry.kind {
@@ -100,6 +100,7 @@ extension Log {
         commitIndex = max(commitIndex, index)
         tail.removeThrough(index)
         highWatermark = max(highWatermark, end)
+        settleTransactions()
         if let start = pendingStarts.first, start.index <= index { applyStarts() }
         // Segments are removed only after their last entry is committed.
         if let first = closed.first, first.baseOffset < logStartOffset { collectRemovable() }

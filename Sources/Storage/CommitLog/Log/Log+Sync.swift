@@ -319,7 +319,7 @@ extension Log {
         vouchedIndex = max(vouchedIndex, nextIndex)
         return Checkpoint(
             sequence: checkpointSequence, group: group, isClean: isClean,
-            hasProducers: !producers.isEmpty, termHistoryChecksum: termHistoryChecksum(),
+            hasProducers: hasProducers, termHistoryChecksum: termHistoryChecksum(),
             term: term,
             logStartOffset: logStartOffset, segment: active.baseOffset, position: active.size,
             nextIndex: nextIndex, nextOffset: nextOffset,

@@ -22,8 +22,7 @@ extension Log {
             // A lower checkpoint would drop the evidence that the damaged entries existed.
             throw .damaged(damage(of: region))
         }
-        var hasProducers = false
-        if !producers.isEmpty { hasProducers = try tailHasProducers(from: cut) }
+        var changesProducers = producers.isEmpty ? false : try tailHasProducers(from: cut)
         let header: StoreHeader
         do throws(FileError) {
             try syncKept(cut)
@@ -50,12 +49,15 @@ extension Log {
             store: cut.segment.store, header: header, size: cut.position, builder: builder)
         nextIndex = index.next
         nextOffset = cut.offset
+        let wasDamaged = awaitsRewrite
         regions.removeAll { $0.first > index }
+        if transactions.truncate(after: index) { changesProducers = true }
         noteDamages()
         noteTruncation()
         do throws(LogError) {
             if termHistory.truncate(after: index) { termHistory = try recoverTermHistory() }
-            if hasProducers { try recoverProducers() }
+            if changesProducers { try recoverProducers(withTransactions: false) }
+            if wasDamaged { settleTransactions() }
         } catch {
             if case .file(let error) = error { state = .failed(error) }
             throw error
@@ -131,7 +133,7 @@ extension Log {
         checkpointSequence += 1
         let checkpoint = Checkpoint(
             sequence: checkpointSequence, group: group, isClean: false,
-            hasProducers: !producers.isEmpty || lastCheckpoint?.hasProducers ?? false, term: term,
+            hasProducers: hasProducers || lastCheckpoint?.hasProducers ?? false, term: term,
             logStartOffset: logStartOffset, segment: header.baseOffset,
             position: UInt64(StoreHeader.size), nextIndex: header.baseIndex,
             nextOffset: header.baseOffset, maxTimestamp: .none)
@@ -213,12 +215,16 @@ extension Log {
         ).run()
     }
 
-    func recoverProducers() throws(LogError) {
-        producers = try ProducerRecovery(
+    /// Derives the producers from the files again, and removes a snapshot of entries that are gone.
+    func recoverProducers(withTransactions: Bool) throws(LogError) {
+        let found = try ProducerRecovery(
             directory: directory, group: group, fileSystem: fileSystem, segments: segments,
             nextIndex: nextIndex, checkpoint: lastCheckpoint, termHistory: termHistory,
-            limits: settings.producerLimits, now: producerTime
-        ).run()
+            limits: settings.producerLimits, now: producerTime, refusesDamage: withTransactions
+        ).run(settlingThrough: commitIndex)
+        producers = found.producers
+        if withTransactions { transactions = found.transactions }
+        settleTransactions()
         producerTime = producers.latestUse ?? producerTime
     }
 }

@@ -121,6 +121,8 @@ public final class Log {
     var durableLogStart = Offset.zero
     /// The idempotent producers, as of the last frame.
     var producers: ProducerTable
+    /// The transactions, as of the last frame.
+    var transactions: TransactionTable
     /// The time of the idempotent producers, which runs as ``ageProducers(at:)`` says.
     ///
     /// Continues from their latest use after a start: only the wall clock, which may have jumped, knows
@@ -194,17 +196,17 @@ public final class Log {
         logStartOffset = max(result.logStartOffset, termHistory.committedStart)
         lastCheckpoint = result.checkpoint
         highWatermark = result.durableOffset
-        // A damaged log accepts no batches, so it needs no producer state.
-        producers =
-            result.isUsable
-            ? try ProducerRecovery(
-                directory: directory, group: group, fileSystem: fileSystem,
-                segments: segments, nextIndex: result.nextIndex, checkpoint: result.checkpoint,
-                termHistory: termHistory, limits: settings.producerLimits, now: now
-            ).run() : ProducerTable(limits: settings.producerLimits)
+
+        (producers, transactions) = try ProducerRecovery(
+            directory: directory, group: group, fileSystem: fileSystem, segments: segments,
+            nextIndex: result.nextIndex, checkpoint: result.checkpoint, termHistory: termHistory,
+            limits: settings.producerLimits, now: now, isReadOnly: !result.isUsable,
+            refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty
+        ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
         if state == .open { dropBelowHoles() }
         try beginCommitted(committedHint)
+        settleTransactions()
         // Finish a move of the log start offset that a crash interrupted.
         if state == .open {
             collectRemovable()
@@ -272,6 +274,9 @@ public final class Log {
     public var snapshot: LogSnapshot {
         LogSnapshot(
             logStartOffset: logStartOffset, highWatermark: highWatermark,
+            lastStableOffset: lastStableOffset,
+            uncommittedEnd: highWatermark, markersEnd: transactions.markersEnd,
+            aborted: transactions.aborted,
             damages: damages, size: size, cleanOffset: cleaning.cleanOffset, closed: closed,
             active: active.view(in: directory, on: fileSystem, isClosed: false))
     }
@@ -334,6 +339,7 @@ public final class Log {
         precondition(flushedIndex <= syncedIndex, "flushed, but not durable")
         precondition(syncedOffset <= nextOffset, "synced beyond the end")
         producers.checkInvariants()
+        transactions.checkInvariants(nextIndex: nextIndex)
         precondition(active.baseOffset <= nextOffset, "active segment begins behind the end")
         if case .open = state, settings.commitRule == .whenSynced {
             precondition(highWatermark <= syncedOffset, "committed before it was synced")

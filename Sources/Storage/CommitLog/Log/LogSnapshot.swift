@@ -12,7 +12,14 @@ public struct LogSnapshot: Sendable {
     /// The first offset that has not been deleted.
     public let logStartOffset: Offset
     /// The offset after the last committed record; reads end here.
-    public let highWatermark: Offset
+    public private(set) var highWatermark: Offset
+    /// The offset before which all transactions have ended.
+    public let lastStableOffset: Offset
+    /// The log's high watermark, also in a snapshot that ends before it.
+    package let uncommittedEnd: Offset
+    /// No marker of a transaction lies at or after this offset.
+    package let markersEnd: Offset
+    let aborted: AbortedRanges
     /// Offset ranges that cannot be read.
     public let damages: [Damage]
     /// The total size of all stores in bytes.
@@ -25,6 +32,13 @@ public struct LogSnapshot: Sendable {
 
     /// The number of segments.
     public var segmentCount: Int { closed.count + 1 }
+
+    /// The snapshot for a kind of reader: for committed records it ends at the last stable offset.
+    package func limited(to isolation: Isolation) -> LogSnapshot {
+        var limited = self
+        limited.highWatermark = isolation == .committed ? lastStableOffset : uncommittedEnd
+        return limited
+    }
 
     /// The result of a read.
     public struct ReadResult: Sendable {
@@ -45,7 +59,7 @@ public struct LogSnapshot: Sendable {
         from offset: Offset, bytesMax: Int, verifying: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(LogError) -> ReadResult {
-        guard offset >= logStartOffset, offset <= highWatermark else {
+        guard offset >= logStartOffset, offset <= uncommittedEnd else {
             throw .offsetOutOfRange(
                 offset, valid: logStartOffset.rawValue..<highWatermark.rawValue)
         }
@@ -71,8 +85,7 @@ public struct LogSnapshot: Sendable {
         }
         let nothing = FetchedBatches(
             memory: BatchMemory.heap(0), slices: [],
-            nextOffset: highWatermark,
-            logStartOffset: logStartOffset, highWatermark: highWatermark)
+            nextOffset: max(offset, highWatermark), of: self)
         return ReadResult(batches: nothing, damagedIndex: damagedIndex)
     }
 

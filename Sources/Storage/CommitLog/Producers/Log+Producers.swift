@@ -16,7 +16,13 @@ extension Log {
             producerTime = Timestamp(rawValue: producerTime.rawValue &+ (milliseconds - lastAgeing))
         }
         lastAgeing = milliseconds
+        guard !transactions.isEmpty else { return }
+        // Records before a log start that is not durable may come back.
+        transactions.forget(before: max(cleaning.cleanOffset, min(startOffset, durableLogStart)))
     }
+
+    /// Whether a start needs the state of producers or transactions.
+    var hasProducers: Bool { !producers.isEmpty || !transactions.isEmpty }
 
     /// The producer snapshot for a checkpoint; `nil` if the log has no producers.
     ///
@@ -26,7 +32,8 @@ extension Log {
         return ProducerSnapshot(
             group: group, segment: checkpoint.segment, position: checkpoint.position,
             nextIndex: checkpoint.nextIndex, nextOffset: checkpoint.nextOffset,
-            lastTerm: settings.commitRule == .byCaller ? lastTerm : nil, table: producers)
+            lastTerm: settings.commitRule == .byCaller ? lastTerm : nil, table: producers,
+            transactions: transactions)
     }
 
     /// Replaces the producer snapshot atomically.

@@ -4,16 +4,16 @@ internal import Bytes
 internal import Disk
 internal import Records
 
-/// Reconstructs the state of the idempotent producers when a log is opened.
+/// Reconstructs the state of the idempotent producers and their transactions when a log is opened.
 ///
 /// ```
 /// valid snapshot, not ahead of the log      ──▶ the frames after it
 /// a checkpoint of a log without producers   ──▶ the frames after it
-/// neither                                   ──▶ all frames that are not expired
+/// neither                                   ──▶ all frames; for producers, those that are not expired
 /// ```
 ///
-/// Reads only frame headers and batch headers; recovery has verified them, or the checkpoint covers
-/// them.
+/// Reads only frame headers, batch headers, `begin` entries and markers; recovery has verified them, or
+/// the checkpoint covers them.
 struct ProducerRecovery {
     let directory: String
     let group: UInt64
@@ -25,27 +25,45 @@ struct ProducerRecovery {
     let limits: ProducerTable.Limits
     /// The last use of all producers in frames, unless there is a snapshot: then its latest one.
     let now: Timestamp
+    /// Whether the log takes no entries because of damage, so that its files stay as they are.
+    var isReadOnly = false
+    /// Whether unknown damage that may hide a marker is an error, so that the log is copied from another replica.
+    var refusesDamage = false
     /// The longest time, in milliseconds, that may pass between two segments.
     ///
     /// A clock that jumps ahead begins a new segment, whose frames may be as young as those before.
     private static let pauseMax: Int64 = 86_400_000
 
-    /// The producers as of the last frame.
-    func run() throws(LogError) -> ProducerTable {
+    typealias Tables = (producers: ProducerTable, transactions: TransactionTable)
+
+    /// The producers and the transactions as of the last frame.
+    ///
+    /// - Parameter committed: An entry that is known to be committed.
+    func run(settlingThrough committed: LogIndex) throws(LogError) -> Tables {
         let snapshot = try onDisk { () throws(FileError) in try readSnapshot() }
+        var tables = (producers: ProducerTable(limits: limits), transactions: TransactionTable())
+        var start = Start(segment: .zero, position: 0, index: .zero)
+        var recent = Offset.zero
         if let checkpoint, !checkpoint.hasProducers,
             snapshot.map({ $0.nextIndex < checkpoint.nextIndex }) ?? true
         {
-            return try replay(
-                onto: ProducerTable(limits: limits), segment: checkpoint.segment,
-                position: checkpoint.position)
+            start = Start(segment: checkpoint.segment, position: checkpoint.position, index: .zero)
+        } else if let snapshot {
+            tables = (snapshot.table, snapshot.transactions)
+            start = Start(
+                segment: snapshot.segment, position: snapshot.position, index: snapshot.nextIndex)
+        } else {
+            recent = firstRecentSegment
         }
-        if let snapshot {
-            return try replay(
-                onto: snapshot.table, segment: snapshot.segment, position: snapshot.position)
-        }
-        return try replay(
-            onto: ProducerTable(limits: limits), segment: firstRecentSegment, position: 0)
+        try replay(onto: &tables, from: start, producersFrom: recent, committed: committed)
+        return tables
+    }
+
+    /// The first frame to replay.
+    private struct Start {
+        var segment: Offset
+        var position: UInt64
+        var index: LogIndex
     }
 
     /// The first segment with frames that are not expired.
@@ -67,6 +85,7 @@ struct ProducerRecovery {
             in: directory, on: fileSystem, group: group, limits: limits)
         guard let snapshot = found else { return nil }
         guard fits(snapshot) else {
+            guard !isReadOnly else { return nil }
             // Remove a snapshot that is ahead of the log, since it would look valid once the log
             // has grown.
             try fileSystem.remove(directory + "/" + ProducerSnapshot.name)
@@ -98,20 +117,72 @@ struct ProducerRecovery {
     }
 
     private func replay(
-        onto start: ProducerTable, segment first: Offset, position: UInt64
-    ) throws(LogError) -> ProducerTable {
-        var table = start
-        let now = table.latestUse ?? now
-        for segment in segments where segment.baseOffset >= first {
-            let from = segment.baseOffset == first ? position : 0
+        onto tables: inout Tables, from start: Start, producersFrom recent: Offset,
+        committed: LogIndex
+    ) throws(LogError) {
+        let now = tables.producers.latestUse ?? now
+        var (index, offset) = (start.index, tables.transactions.aborted.end)
+        for segment in segments where segment.baseOffset >= start.segment {
+            let from = segment.baseOffset == start.segment ? start.position : 0
             var walk = EnvelopeWalk(segment, from: max(from, UInt64(StoreHeader.size)))
-            while let (frame, header) = try walk.nextBatchHeader() {
-                guard header.isOfProducer else { continue }
-                table.note(header, at: frame.baseOffset, now: now)
-                table.commit()
+            while let frame = try walk.next() {
+                if walk.hasSkipped {
+                    try noteDamage(in: segment, at: walk.position, tables.transactions)
+                }
+                // Leave out the stale bytes that a damaged log may have.
+                guard frame.kind == .batch || frame.kind == .begin, frame.index >= index,
+                    frame.index < nextIndex, frame.baseOffset >= offset
+                else { continue }
+                (index, offset) = (frame.nextIndex, frame.endOffset)
+                let header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
+                if frame.kind == .begin || header?.attributes.isTransactional == true {
+                    if try !Self.note(frame, header, of: walk, in: &tables.transactions) {
+                        try noteDamage(in: segment, at: walk.position, tables.transactions)
+                    }
+                    tables.transactions.settle(through: committed)
+                }
+                guard let header, header.isOfProducer, segment.baseOffset >= recent else {
+                    continue
+                }
+                tables.producers.note(header, at: frame.baseOffset, now: now) {
+                    [transactions = tables.transactions] in transactions.openEntry(of: $0) != nil
+                }
+                tables.producers.commit()
+            }
+            if walk.hasSkipped {
+                try noteDamage(in: segment, at: walk.position, tables.transactions)
             }
         }
-        return table
+    }
+
+    private func noteDamage(in segment: Segment, at position: UInt64, _ table: TransactionTable)
+        throws(LogError)
+    {
+        guard refusesDamage, table.openCount > 0 else { return }
+        throw .damaged(
+            Damage(
+                offsets: 0..<0, path: segment.store.path, position: position,
+                reason: "the marker of a transaction may be damaged"))
+    }
+
+    /// Notes a `begin` entry, a transactional batch or a marker; returns `false` if it is damaged.
+    private static func note(
+        _ frame: FrameHeader, _ header: BatchHeader?, of walk: EnvelopeWalk,
+        in table: inout TransactionTable
+    ) throws(LogError) -> Bool {
+        if let header, !header.attributes.isControl {
+            table.note(header.producer, at: frame.index, frame.baseOffset)
+            return true
+        }
+        guard let payload = try walk.payload(of: frame) else { return false }
+        if frame.kind == .batch {
+            unsafe payload.withUnsafeBytes {
+                unsafe table.note(batch: $0, at: frame.index, frame.baseOffset)
+            }
+        } else if let transaction = TransactionIdentity(payload: payload) {
+            table.begin(transaction, at: frame.index, frame.baseOffset)
+        }
+        return true
     }
 }
 

@@ -23,7 +23,8 @@ internal import Records
 /// ```
 ///
 /// Version 2, for a replica's log, has the term of the last entry (8 bytes) before the producers,
-/// which exposes a snapshot of truncated entries.
+/// which exposes a snapshot of truncated entries. Version 3 has the ``TransactionTable`` after the
+/// producers too; it is written only if that is not empty.
 ///
 /// The snapshot is written after the entries it covers are synced, and before the checkpoint that
 /// needs it, so it is never ahead of the log unless the disk lost synced data. If it is behind,
@@ -35,7 +36,9 @@ struct ProducerSnapshot: Sendable {
     private static let headerSize = 52
     private static let producerSizeMax = 19 + ProducerWindow.batchesMax * 16
     /// The maximum size of the file in bytes.
-    static let sizeMax = headerSize + 8 + 4 + LogSettings.producersLimit * producerSizeMax
+    ///
+    /// It holds 44 million aborted transactions; with more, each start reads the log.
+    static let sizeMax = 1 << 30
 
     var group: UInt64
     var segment: Offset
@@ -45,19 +48,21 @@ struct ProducerSnapshot: Sendable {
     /// The term of the entry before ``nextIndex``; `nil` unless this is a replica's log.
     var lastTerm: Term?
     var table: ProducerTable
+    var transactions: TransactionTable
 
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.headerSize + 4 + table.count * Self.producerSizeMax)
         bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(UInt32(lastTerm == nil ? 1 : 2))
+        let version: UInt32 = !transactions.isEmpty ? 3 : lastTerm == nil ? 1 : 2
+        bytes.appendBigEndian(version)
         bytes.appendBigEndian(group)
         bytes.appendBigEndian(segment.rawValue)
         bytes.appendBigEndian(position)
         bytes.appendBigEndian(nextIndex.rawValue)
         bytes.appendBigEndian(nextOffset.rawValue)
         bytes.appendBigEndian(UInt32(table.count))
-        if let lastTerm { bytes.appendBigEndian(lastTerm.rawValue) }
+        if version > 1 { bytes.appendBigEndian(lastTerm?.rawValue ?? 0) }
         table.visit { id, window in
             bytes.appendBigEndian(id)
             bytes.appendBigEndian(window.epoch)
@@ -70,14 +75,16 @@ struct ProducerSnapshot: Sendable {
                 bytes.appendBigEndian(batch.baseOffset.rawValue)
             }
         }
+        if version > 2 { transactions.append(to: &bytes) }
         bytes.appendBigEndian(CRC32C.checksum(bytes))
         return bytes
     }
 
     init(
         group: UInt64, segment: Offset, position: UInt64, nextIndex: LogIndex, nextOffset: Offset,
-        lastTerm: Term? = nil, table: ProducerTable
+        lastTerm: Term? = nil, table: ProducerTable, transactions: TransactionTable = .init()
     ) {
+        self.transactions = transactions
         self.group = group
         self.segment = segment
         self.position = position
@@ -108,7 +115,9 @@ struct ProducerSnapshot: Sendable {
                 == CRC32C.checksum(UnsafeRawBufferPointer(rebasing: raw[..<(raw.count - 4)]))
         else { return nil }
         let version: UInt32 = unsafe raw.bigEndian(at: 4)
-        guard version == 1 || version == 2 && raw.count >= headerSize + 8 + 4 else { return nil }
+        guard version == 1 || (2...3).contains(version) && raw.count >= headerSize + 8 + 4 else {
+            return nil
+        }
         let start = version == 1 ? headerSize : headerSize + 8
         var snapshot = unsafe ProducerSnapshot(
             group: group, segment: Offset(raw.bigEndian(at: 16, as: Int64.self)),
@@ -124,7 +133,14 @@ struct ProducerSnapshot: Sendable {
             guard let length = unsafe snapshot.restore(producers, at: place) else { return nil }
             place += length
         }
-        return place == producers.count ? snapshot : nil
+        guard version > 2 else { return place == producers.count ? snapshot : nil }
+        var reader = unsafe ByteReader(Array(producers[place...]))
+        guard
+            let transactions = try? TransactionTable(
+                &reader, before: (snapshot.nextIndex, snapshot.nextOffset)), reader.isAtEnd
+        else { return nil }
+        snapshot.transactions = transactions
+        return snapshot
     }
 
     /// Reads one producer; returns its encoded length, or `nil` if it is invalid.

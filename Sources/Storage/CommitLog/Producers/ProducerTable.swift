@@ -78,7 +78,12 @@ struct ProducerTable: Sendable {
     }
 
     /// Records a batch that is about to be written.
-    mutating func note(_ header: BatchHeader, at baseOffset: Offset, now: Timestamp) {
+    ///
+    /// - Parameter isKept: Whether a producer must not be removed to make room.
+    mutating func note(
+        _ header: BatchHeader, at baseOffset: Offset, now: Timestamp,
+        keeping isKept: (Int64) -> Bool = { _ in false }
+    ) {
         let place: Int32
         if let known = places[header.producerID] {
             place = known
@@ -86,7 +91,9 @@ struct ProducerTable: Sendable {
                 Entry(id: header.producerID, place: place, window: slots[Int(place)].window))
             unlink(place)
         } else {
-            while count >= limits.producersMax { removeOldest() }
+            while count >= limits.producersMax, let idle = oldestPlace(unless: isKept) {
+                remove(idle)
+            }
             place = insert(
                 header.producerID, ProducerWindow(epoch: header.producerEpoch, lastUse: now))
             journal.append(Entry(id: header.producerID, place: place, window: nil))
@@ -125,13 +132,21 @@ struct ProducerTable: Sendable {
     }
 
     /// Removes producers that have been idle for longer than the limit.
-    mutating func expire(now: Timestamp) {
-        while oldest != Self.none {
-            let lastUse = slots[Int(oldest)].window.lastUse
+    mutating func expire(now: Timestamp, keeping isKept: (Int64) -> Bool = { _ in false }) {
+        var place = oldest
+        while place != Self.none {
+            let (lastUse, next) = (slots[Int(place)].window.lastUse, slots[Int(place)].newer)
             if lastUse > now { return forgetFuture(now) }
             guard now.milliseconds(since: lastUse) > limits.expiry else { return }
-            removeOldest()
+            if !isKept(slots[Int(place)].id) { remove(place) }
+            place = next
         }
+    }
+
+    private func oldestPlace(unless isKept: (Int64) -> Bool) -> Int32? {
+        var place = oldest
+        while place != Self.none, isKept(slots[Int(place)].id) { place = slots[Int(place)].newer }
+        return place == Self.none ? nil : place
     }
 
     /// Resets last uses that lie in the future: earlier versions took them from the wall clock.

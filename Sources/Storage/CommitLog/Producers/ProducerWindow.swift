@@ -112,6 +112,14 @@ public enum ProducerError: Error, Sendable, Equatable {
     case outOfOrder(expected: Int32, received: Int32)
     /// A newer instance of the producer has taken over the id.
     case staleEpoch(current: Int16, received: Int16)
+    /// The batch belongs to a transaction that is not open in this log.
+    case notAdmitted
+    /// The producer has an open transaction, and the batch is not part of it.
+    case inTransaction
+    /// An earlier transaction of the producer has no marker yet.
+    case earlierTransactionOpen
+    /// The log has as many open transactions as it allows.
+    case tooManyTransactions(limit: Int)
 }
 
 extension ProducerError: CustomStringConvertible {
@@ -122,6 +130,11 @@ extension ProducerError: CustomStringConvertible {
             "sequence \(received) where \(expected) should follow"
         case .staleEpoch(let current, let received):
             "producer epoch \(received), and \(current) has been seen"
+        case .notAdmitted: "the batch belongs to no open transaction"
+        case .inTransaction: "the producer has an open transaction, and the batch is not part of it"
+        case .earlierTransactionOpen: "an earlier transaction of the producer is still open"
+        case .tooManyTransactions(let limit):
+            "\(limit) transactions are open, which is the limit of a partition"
         }
     }
 }

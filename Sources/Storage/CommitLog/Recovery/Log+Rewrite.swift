@@ -137,7 +137,7 @@ extension Log {
         guard !region.isLate, !awaitsRewrite else { return }
         termHistory = try recoverTermHistory()
         resumeStarts()
-        try recoverProducers()
+        try recoverProducers(withTransactions: true)
         checkpointIsDue = true
     }
 

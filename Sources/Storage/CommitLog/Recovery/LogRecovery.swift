@@ -437,7 +437,8 @@ struct LogRecovery {
         _ frame: FrameHeader, at position: UInt64, _ scanner: StoreScanner
     ) throws(FileError) -> (index: LogIndex, offset: Offset) {
         switch frame.kind {
-        case .batch, .noOp, .configuration, .start, .skip: return (frame.nextIndex, frame.endOffset)
+        case .batch, .noOp, .configuration, .start, .skip, .begin:
+            return (frame.nextIndex, frame.endOffset)
         case .mark, .head: return (frame.index.next, frame.baseOffset)
         case .gap:
             let payload = try unsafe scanner.withBytes(

@@ -96,6 +96,7 @@ extension Log {
         pendingStarts = []
         cleaning = CleaningState()
         producers = ProducerTable(limits: settings.producerLimits)
+        transactions = TransactionTable()
         term = termHistory.lastTerm
         clock = now
         noteTruncation()

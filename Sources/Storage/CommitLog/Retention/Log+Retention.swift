@@ -113,6 +113,8 @@ extension Log {
         while count < closed.count {
             let end = count + 1 < closed.count ? closed[count + 1].baseOffset : active.baseOffset
             guard end <= logStartOffset, isCommitted(count) else { break }
+            // New replicas learn an open transaction's ticket from its first entry.
+            if let first = transactions.entries.first, first.index < nextBaseIndex(count) { break }
             removable.append(RemovableSegment(segment: closed[count], end: end))
             count += 1
         }

@@ -57,11 +57,13 @@ public struct FrameHeader: Sendable, Equatable {
         case start = 7
         /// Consecutive committed batches of one term, which compaction has removed.
         case skip = 8
+        /// The beginning of a transaction in this log. Has an index and no offset.
+        case begin = 9
 
         /// Whether a frame of this kind is an entry and has an index.
         public var isEntry: Bool {
             switch self {
-            case .batch, .gap, .noOp, .configuration, .start, .skip: true
+            case .batch, .gap, .noOp, .configuration, .start, .skip, .begin: true
             case .mark, .head: false
             }
         }
@@ -69,7 +71,7 @@ public struct FrameHeader: Sendable, Equatable {
         /// Whether frames of this kind are entries without records that a leader creates.
         var isControlEntry: Bool {
             switch self {
-            case .noOp, .configuration, .start: true
+            case .noOp, .configuration, .start, .begin: true
             case .batch, .mark, .gap, .head, .skip: false
             }
         }
@@ -232,6 +234,8 @@ public struct FrameHeader: Sendable, Equatable {
             payloadLength <= TermHistory.payloadSizeMax && recordCount == 0 && durableIndex < index
         case .start:
             payloadLength == StartPayload.size && recordCount == 0 && durableIndex < index
+        case .begin:
+            payloadLength <= TransactionIdentity.sizeMax && recordCount == 0 && durableIndex < index
         case .head:
             payloadLength <= TermHistory.sizeMax && recordCount == 0 && durableIndex <= index
         }

@@ -71,7 +71,7 @@ struct ReadPositionsTests {
     private func found(_ partition: Int, _ offset: Offset, end: Offset) -> FoundOffset {
         FoundOffset(
             partition: partition, offset: offset, timestamp: nil, logStartOffset: 0,
-            highWatermark: end)
+            highWatermark: end, uncommittedEnd: end)
     }
 
     private func message(

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Bytes
-import GroupCore
 import Records
 import Testing
+
+@testable import GroupCore
 
 @Suite("Records of groups")
 struct GroupRecordTests {
@@ -39,7 +40,14 @@ struct GroupRecordTests {
             expireTime: Timestamp(milliseconds: 1_700_000_060_001)))
     static let gone = GroupRecord.offset(
         group: "orders", TopicPartition(topic: "t", partition: 0), nil)
-    static let all = [group, empty, .group(id: "orders", nil), offset, gone]
+    static let pending = GroupRecord.pending(
+        group: "orders", TopicPartition(topic: "t", partition: 3), producerID: 7,
+        PendingOffset(
+            transaction: TransactionIdentity(7, ticket: 9), order: 2,
+            committed: CommittedOffset(
+                topicID: 77, offset: Offset(5), leaderEpoch: -1, metadata: "",
+                commitTime: Timestamp(milliseconds: 1), expireTime: nil)))
+    static let all = [group, empty, .group(id: "orders", nil), offset, gone, pending]
 
     @Test("are read as they were written", arguments: all)
     func roundTrip(_ record: GroupRecord) throws {
@@ -65,6 +73,20 @@ struct GroupRecordTests {
                 + "0000010000000000" + "00000005" + "0000018bcfe56801" + "0000018bcfe65261"
                 + "00046e6f7465")
         #expect(Self.gone.value == nil)
+    }
+
+    @Test("of a transaction's pending offset have the bytes that the page shows")
+    func goldenPending() {
+        #expect(
+            Self.pending.key
+                == Hexadecimal.bytes("01 04 0006 6f7264657273 0001 74 00000003 0000000000000007"))
+        #expect(
+            Self.pending.value
+                == Hexadecimal.bytes(
+                    """
+                    01 0000000000000000000000000000004d 0000000000000005 ffffffff 0000000000000001 ffffffffffffffff
+                    0000 0002 7037 0000000000000007 0000 0000000000000009 0000000000000002
+                    """))
     }
 
     @Test("that are cut short anywhere are refused", arguments: all)

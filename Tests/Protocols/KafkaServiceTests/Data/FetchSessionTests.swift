@@ -63,27 +63,27 @@ struct FetchSessionTests {
         try await withListener { _, broker in
             _ = try await broker.createTopic("t", partitionCount: 300, settings: [:])
             let session = FetchSession(id: 1, items: (0..<300).map { Self.item($0) })
-            session.begin(Self.context(broker), nearby: nil)
+            session.begin(Self.context(broker), nearby: nil, isolation: .uncommitted)
             #expect(session.due.count == 300)
             try Self.visit(session)
             // Before the subscription.
             try await Self.append(to: 5, of: broker)
             #expect(session.respond(isIncremental: false).count == 300)
             try await Self.append(to: 217, of: broker)
-            session.begin(Self.context(broker), nearby: nil)
+            session.begin(Self.context(broker), nearby: nil, isolation: .uncommitted)
             #expect(session.due == [5, 217])
             try Self.visit(session)
             // After the row was read, before the response.
             try await Self.append(to: 217, of: broker)
             _ = session.respond(isIncremental: true)
-            session.begin(Self.context(broker), nearby: nil)
+            session.begin(Self.context(broker), nearby: nil, isolation: .uncommitted)
             #expect(session.due == [217])
             try Self.visit(session)
             _ = session.respond(isIncremental: true)
-            session.begin(Self.context(broker), nearby: nil)
+            session.begin(Self.context(broker), nearby: nil, isolation: .uncommitted)
             #expect(session.due.isEmpty)
             session.forgetRights()
-            session.begin(Self.context(broker), nearby: nil)
+            session.begin(Self.context(broker), nearby: nil, isolation: .uncommitted)
             #expect(session.due.count == 300)
         }
     }

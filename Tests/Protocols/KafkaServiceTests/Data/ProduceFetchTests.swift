@@ -280,10 +280,10 @@ struct ProduceFetchTests {
                     .produce, 9, Self.produce("t", batch(["a"]), acks: 2))
                 #expect(try Self.row(odd).errorCode == .invalidRequiredAcks)
                 var request = Self.produce("t", batch(["a"]))
-                request.transactionalId = "tx"
+                request.transactionalId = String(repeating: "x", count: 1025)
                 let transactional: ProduceResponse = try await session.ask(.produce, 9, request)
                 #expect(
-                    try Self.row(transactional).errorCode == .transactionalIdAuthorizationFailed)
+                    try Self.row(transactional).errorCode == .invalidRequest)
                 request.transactionalId = ""
                 let plain: ProduceResponse = try await session.ask(.produce, 9, request)
                 #expect(try Self.row(plain).errorCode == .none)

@@ -33,13 +33,15 @@ struct MembershipTests {
         await fixture.close()
     }
 
-    @Test("FindCoordinator refuses transactions for good")
-    func transactions() async throws {
+    @Test(
+        "FindCoordinator finds transactional ids, and refuses share groups for good",
+        arguments: [Int8(1), 2])
+    func otherKeys(type: Int8) async throws {
         let fixture = try await GroupHandlersFixture()
         for version in Int16(1)...4 {
             var request = FindCoordinatorRequest()
             request.key = "transaction"
-            request.keyType = 1
+            request.keyType = type
             request.coordinatorKeys = ["transaction"]
             let response: FindCoordinatorResponse = try await fixture.base.call(
                 request, version: version
@@ -47,8 +49,8 @@ struct MembershipTests {
             let code = version < 4 ? response.errorCode : response.coordinators[0].errorCode
             let message =
                 version < 4 ? response.errorMessage : response.coordinators[0].errorMessage
-            #expect(code == .transactionalIdAuthorizationFailed)
-            #expect(message?.contains("transactions") == true)
+            #expect(code == (type == 1 ? .none : .invalidRequest))
+            #expect(message?.contains("share groups") == (type == 1 ? nil : true))
         }
         await fixture.close()
     }

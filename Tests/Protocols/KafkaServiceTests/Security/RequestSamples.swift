@@ -33,10 +33,13 @@ enum RequestSamples {
             .listPartitionReassignments, .describeQuorum, .describeCluster, .listConfigResources,
             .unregisterBroker, .alterReplicaLogDirs:
             try await askForCluster(key, &session)
+        case .addPartitionsToTxn, .addOffsetsToTxn, .txnOffsetCommit, .endTxn,
+            .describeTransactions, .listTransactions, .describeProducers, .writeTxnMarkers:
+            try await TransactionSamples.ask(key, &session)
         }
     }
 
-    private static func ask<Request: KafkaMessage, Response: KafkaMessage>(
+    static func ask<Request: KafkaMessage, Response: KafkaMessage>(
         _ key: ApiKey, _ session: inout Session, version: Int16? = nil, _ request: Request,
         _ code: (Response) -> KafkaErrorCode?
     ) async throws -> KafkaErrorCode {

@@ -23,6 +23,12 @@ struct RightsTests {
         static func group(_ operation: Operation) -> Right {
             Right(operation: operation, kind: .group, refusal: .groupAuthorizationFailed)
         }
+        static func transaction(_ operation: Operation) -> Right {
+            Right(
+                operation: operation, kind: .transactionalID,
+                refusal: .transactionalIdAuthorizationFailed)
+        }
+
         static func cluster(_ operation: Operation) -> Right {
             Right(operation: operation, kind: .cluster, refusal: .clusterAuthorizationFailed)
         }
@@ -56,6 +62,13 @@ struct RightsTests {
         case .offsetFetch: [.group(.describe), .topic(.describe)]
         case .offsetDelete: [.group(.delete), .topic(.read)]
         case .initProducerId: [.cluster(.idempotentWrite)]
+        case .addPartitionsToTxn: [.transaction(.write), .topic(.write)]
+        case .addOffsetsToTxn: [.transaction(.write), .group(.read)]
+        case .txnOffsetCommit: [.transaction(.write), .group(.read), .topic(.read)]
+        case .endTxn: [.transaction(.write)]
+        case .describeTransactions, .listTransactions: [.transaction(.describe)]
+        case .describeProducers: [.topic(.read)]
+        case .writeTxnMarkers: [.cluster(.alter)]
         case .electLeaders, .alterPartitionReassignments: [.cluster(.alter)]
         case .alterReplicaLogDirs, .unregisterBroker: [.cluster(.alter)]
         case .describeLogDirs, .listPartitionReassignments, .describeQuorum: [.cluster(.describe)]
@@ -82,6 +95,7 @@ struct RightsTests {
                 // The group exists from here on.
                 let committed = try await RequestSamples.ask(.offsetCommit, &session)
                 #expect(committed == .none)
+                if key == .listTransactions { try await TransactionSamples.initialize(&session) }
                 var rules: [AccessRule] = []
                 for (number, right) in Self.rights(for: key).enumerated() {
                     broker.publish(

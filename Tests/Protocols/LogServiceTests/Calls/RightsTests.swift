@@ -56,11 +56,12 @@ struct RightsTests {
     }
 
     private static let group = "billing"
+    private static let transactionalID = "writer"
 
     /// The row of a method; `nil` if it has none.
     private static func row(of method: String) -> Row? {
         recordRow(of: method) ?? topicOrGroupRow(of: method) ?? clusterRow(of: method)
-            ?? memberRow(of: method) ?? commonRow(of: method)
+            ?? memberRow(of: method) ?? transactionRow(of: method) ?? commonRow(of: method)
     }
 
     private static func recordRow(of method: String) -> Row? {
@@ -223,6 +224,26 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_QueryMembersRequest())
         case "cordwood.v1.MemberService/ChangeKey":
             .cluster(.alter, Cordwood_V1_ChangeKeyRequest())
+        default: nil
+        }
+    }
+
+    private static func transactionRow(of method: String) -> Row? {
+        switch method {
+        case "cordwood.v1.TransactionService/ListTransactions":
+            Row(
+                request: Cordwood_V1_ListTransactionsRequest.with { $0.all = true },
+                kind: .transactionalID,
+                refusal: .leftOut(transactionalID))
+        case "cordwood.v1.TransactionService/DescribeTransaction":
+            Row(
+                request: Cordwood_V1_DescribeTransactionRequest.with { $0.id = transactionalID },
+                kind: .transactionalID)
+        case "cordwood.v1.TransactionService/AbortTransaction":
+            Row(
+                request: Cordwood_V1_AbortTransactionRequest.with { $0.id = transactionalID },
+                operation: .write,
+                kind: .transactionalID)
         default: nil
         }
     }

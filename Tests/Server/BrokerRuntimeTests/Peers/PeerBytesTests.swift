@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import ClusterCore
+import Coordinators
+import Participation
 import Records
 import Replication
 import TestSupport
 import Testing
+import TransactionCore
 
 @testable import BrokerRuntime
 
@@ -31,7 +35,7 @@ struct PeerBytesTests {
         check(response, hex, sourceLocation: sourceLocation)
     }
 
-    @Test(arguments: PeerCallKind.allCases) func golden(kind: PeerCallKind) {
+    @Test(arguments: PeerCallKind.allCases) func golden(kind: PeerCallKind) throws {
         switch kind {
         case .describe: checkDescribe()
         case .find: checkFind()
@@ -50,12 +54,37 @@ struct PeerBytesTests {
                 .init(positions: [position]),
                 "0000000000000001 ffffffffffffffff 00000007 0000000000000102 0002 6162")
         case .redeem: check(kind: 18, RedeemCall(bytes: [1, 2]), "0102", .init(bytes: [3]), "03")
+        case .transactionSteps: try checkTransactionSteps()
+        case .transactionStates: try checkTransactionStates()
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
             .defaults,
             .leaders:
             break
         }
+    }
+
+    // ParticipationTests has the bytes of each step.
+    private func checkTransactionSteps() throws {
+        let step = TransactionCall.abort(try #require(TransactionalID("p")), nil)
+        let hex = "04 0001 70 0000000000000000"
+        check(
+            kind: 20, TransactionStepsCall(calls: [step, step]), hex + hex,
+            .init(replies: [.done, .refused(.fenced)]), "01 05 05")
+    }
+
+    private func checkTransactionStates() throws {
+        let id = try #require(TransactionalID("p"))
+        let idle = "01 0000000000000065 0000 0000ea60 0000018bcfe56800 00 00 00"
+        var reader = ByteReader(GoldenPayload(idle).bytes)
+        let found = TransactionDescription(id: id, state: try TransactionState(&reader))
+        check(
+            kind: 21, TransactionStatesCall.one(id), "03 0001 70", .init(found: [found]),
+            "00 0001 70 " + idle)
+        check(
+            kind: 21, TransactionStatesCall.list(part: 5, openOnly: true), "01 00000005",
+            .init(found: [], hasMore: true), "01")
+        check(TransactionStatesCall.list(part: 5, openOnly: false), "02 00000005")
     }
 
     private func checkDescribe() {

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+package import CommitLog
+package import Faults
+package import Participation
+package import RaftCore
+package import Records
+package import Replication
+
+/// The part that a batch plays in a transaction, as its sender states it.
+package enum TransactionPart: Sendable, Equatable {
+    /// Records of a producer; with `adds`, they add their partition to the transaction (KIP-890).
+    case records(TransactionalID, adds: Bool, grant: TransactionGrant? = nil)
+    case marker(TransactionIdentity)
+
+    fileprivate var role: TransactionRole {
+        switch self {
+        case .records(let id, _, let grant): .member(id, grant: grant)
+        case .marker(let transaction): .end(transaction.ticket)
+        }
+    }
+}
+
+/// A batch on its way to a replica's log, with whatever its owner keeps beside it.
+package protocol QueuedBatch {
+    var buffer: BatchBuffer { get }
+    /// `nil` outside of transactions.
+    var part: TransactionPart? { get set }
+}
+
+/// Admits the batches of transactions to the log of a replica that leads.
+///
+/// The log refuses a batch whose transaction is not open in it. The batch then waits here for its
+/// coordinator, and so do the later ones of its producer; all other batches pass. In each step the owner
+/// appends ``takeGranted(at:)`` followed by its queue, and ``park(_:after:at:)``s what the log refuses.
+package struct ReplicaAdmissions<Batch: QueuedBatch> {
+    private var gate = AdmissionGate<Batch>()
+    /// The term in which the batches were parked.
+    private var term = Term.zero
+
+    package init() {}
+
+    /// Whether batches wait only for the owner's next step.
+    package var hasGrants: Bool { gate.hasGrants }
+
+    /// Removes and returns the batches that may begin their transactions now.
+    package mutating func takeGranted(at replica: Replica) -> [Batch] {
+        guard gate.hasGrants, replica.leads(in: term) else { return [] }
+        return gate.takeGranted().map { batch, grant in
+            var batch = batch
+            if case .records(let id, let adds, _) = batch.part {
+                batch.part = .records(id, adds: adds, grant: grant)
+            }
+            return batch
+        }
+    }
+
+    /// Appends batches like ``Replication/ReplicaNode/append(_:bytes:to:)``.
+    package mutating func append(
+        _ batches: [Batch], bytes: Int, to replica: Replica, of node: ReplicaNode
+    ) throws(ProposalRefusal) -> Log.AppendResult {
+        var roles: [TransactionRole?] = []
+        if batches.contains(where: { $0.part != nil }) {
+            roles = batches.map { $0.part?.role }
+            for case .marker(let transaction)? in batches.lazy.map(\.part) {
+                gate.noteEnd(of: transaction)
+            }
+        }
+        return try node.append(batches.map(\.buffer), as: roles, bytes: bytes, to: replica)
+    }
+
+    /// Keeps a batch that the log has refused, if only its admission is missing; returns whether it does.
+    package mutating func park(_ batch: Batch, after error: ProducerError, at replica: Replica)
+        -> Bool
+    {
+        guard error == .notAdmitted, case .records(let id, let adds, _) = batch.part else {
+            return false
+        }
+        // Batches of an earlier term keep it, and take this one with them when they fail.
+        if gate.isEmpty { term = replica.raft.term }
+        let header = unsafe BatchHeader(reading: batch.buffer.bytes)
+        let claim = Claim(
+            id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
+        gate.park(batch, of: claim, sequence: header.baseSequence)
+        return true
+    }
+
+    /// Removes and returns the calls to coordinators; each needs a reply.
+    package mutating func takeQuestions() -> [TransactionCall] { gate.takeQuestions() }
+
+    /// Takes a coordinator's reply, and returns the batches that it refuses.
+    package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Batch] {
+        gate.note(reply, to: call)
+    }
+
+    /// Removes and returns all batches if their term has ended, or if the replica is gone.
+    package mutating func takeStale(at replica: Replica?) -> [Batch] {
+        gate.isEmpty || replica?.leads(in: term) == true ? [] : gate.takeAll()
+    }
+}
+
+extension Replica {
+    fileprivate func leads(in term: Term) -> Bool {
+        raft.role == .leader && raft.term == term && log.failure == nil
+    }
+}
+
+extension GroupID {
+    /// The partition as a participant of transactions.
+    package var participant: Participant {
+        .partition(topic: topic.number, Int32(clamping: partition))
+    }
+}
+
+extension Fault {
+    /// The fault for a step of a transaction that its coordinator has refused.
+    package init(_ error: TransactionError, of id: TransactionalID) {
+        let (code, reason): (ErrorCode, String) =
+            switch error {
+            case .unavailable, .notCoordinator, .loading:
+                (.unreachable, "its coordinator is not available")
+            case .concurrent: (.overloaded, "its previous transaction is still ending")
+            case .fenced:
+                (
+                    .invalidProducerEpoch,
+                    "a new instance, a timeout or an operator has fenced this producer"
+                )
+            case .unknownProducer:
+                (.transactionNotFound, "it is not known, or has another producer id")
+            case .invalidState:
+                (.invalidTransactionState, "it has no open transaction that allows this")
+            case .invalidTimeout:
+                (
+                    .invalidArgument,
+                    "the timeout must be from 1 ms to kafka.transactions.timeout_max"
+                )
+            case .tooManyIDs: (.overloaded, "its coordinator has reached kafka.transactions.ids")
+            case .tooManyParticipants:
+                (.invalidTransactionState, "a transaction has at most 10000 partitions and groups")
+            case .staleConnection:
+                (
+                    .invalidTransactionState,
+                    "EndTxn came on a connection that is older than the transaction"
+                )
+            }
+        self.init(code, "transactional id \(id): \(reason)")
+    }
+}

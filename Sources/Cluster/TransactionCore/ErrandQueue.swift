@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Records
+
+/// The transactional ids that wait for an errand of which one runs at a time.
+struct ErrandQueue: Sendable {
+    /// The number of errands that were begun.
+    private(set) var begunCount: UInt64 = 0
+    /// The number of the last errand that has succeeded.
+    private(set) var succeededCount: UInt64 = 0
+    private var isRunning = false
+    private var ids: [TransactionalID] = []
+    /// The same ids, for look-ups.
+    private var members: Set<TransactionalID> = []
+
+    mutating func add(_ id: TransactionalID) {
+        if members.insert(id).inserted { ids.append(id) }
+    }
+
+    /// Whether to begin an errand now.
+    mutating func begin() -> Bool {
+        guard !isRunning, !ids.isEmpty else { return false }
+        (isRunning, begunCount) = (true, begunCount + 1)
+        return true
+    }
+
+    /// Ends the errand, and removes and returns the ids.
+    mutating func finish(succeeded: Bool) -> [TransactionalID] {
+        precondition(isRunning, "no errand was begun")
+        if succeeded { succeededCount = begunCount }
+        defer { (isRunning, ids, members) = (false, [], []) }
+        return ids
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import GroupCore
+internal import Participation
+internal import Records
+
+/// A transactional id in memory: its state, and the work that is under way for it.
+struct Slot: Sendable {
+    /// A request without a reply.
+    struct Waiter: Sendable {
+        var id: RequestID
+        var request: TransactionRequest
+        /// The producer that an initialization has stored, which waits for the end of a transaction.
+        var initialized: ProducerIdentity?
+        /// The number of the first confirmation of the leadership that begins after the request.
+        var confirmation: UInt64
+        var deadline: Int64
+    }
+
+    /// The participants that have not ended the transaction yet.
+    struct Ending: Sendable {
+        /// Never iterated, since its order is not deterministic.
+        var unfinished: Set<Participant>
+        /// Those without a call under way.
+        var uncalled: [Participant]
+        /// The milliseconds between a failed call and the next.
+        var pause: Int64 = 5
+    }
+
+    /// The durable state, except that an ended transaction leaves it at once; `nil` for an unknown id.
+    var state: TransactionState?
+    /// Whether the log still has the transaction that has ended.
+    var isAhead = false
+    var isWriting = false
+    var waiters: [Waiter] = []
+    var ending: Ending?
+    var rule = ConnectionRule(connection: nil, time: .min)
+    /// The time at which the coordinator acts by itself: aborts, calls again, stores or forgets.
+    var dueTime = Int64.max
+    /// The time of the id's valid entry among the deadlines.
+    var wakeTime = Int64.max
+
+    /// The earliest time at which anything is due.
+    var deadline: Int64 { isWriting ? .max : waiters.reduce(dueTime) { min($0, $1.deadline) } }
+
+    var isUnused: Bool { state == nil && !isWriting && waiters.isEmpty }
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The settings of the transaction coordinator, with times in milliseconds.
+public struct TransactionSettings: Sendable, Equatable {
+    /// The longest timeout that a producer may ask for: how long it may hold up readers.
+    public var timeoutMax: Int64 = 900_000
+    /// How long a transactional id without transactions is kept.
+    public var idleRetention: Int64 = 7 * 86_400_000
+    /// The most transactional ids of one coordinator.
+    public var idsMax = 100_000
+
+    /// The most partitions and groups of one transaction.
+    package static let participantsMax = 10_000
+
+    /// The default settings.
+    public init() {}
+}

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+public import Records
+
+// Transactions in a replica's log (KIP-98).
+//
+// Invariants:
+// - a producer has at most one open transaction, and no batches outside of it meanwhile;
+// - a marker closes only the transaction whose ticket it came with;
+// - the segment in which a transaction begins stays until its marker is committed.
+extension Log {
+    /// The first offset of the earliest transaction without a committed marker, within the readable
+    /// offsets.
+    public var lastStableOffset: Offset {
+        guard let first = transactions.entries.first?.offset else { return highWatermark }
+        return min(highWatermark, max(logStartOffset, first))
+    }
+
+    /// The transactions without a marker, the earliest first.
+    package var openTransactions: [TransactionIdentity] {
+        transactions.entries.filter { $0.end == nil }.map(\.transaction)
+    }
+
+    /// The producers that the log knows, starting with the one that has been idle the longest.
+    package var producerDescriptions: [ProducerDescription] {
+        var found: [ProducerDescription] = []
+        producers.visit { id, window in
+            found.append(
+                ProducerDescription(
+                    producer: ProducerIdentity(id: id, epoch: window.epoch),
+                    lastSequence: window.batch(window.count - 1).lastSequence,
+                    idleMilliseconds: max(0, producerTime.milliseconds(since: window.lastUse)),
+                    open: transactions.openEntry(of: id).map { ($0.transaction, $0.offset) }))
+        }
+        // The batch that followed a `begin` entry may have been truncated.
+        for entry in transactions.entries
+        where entry.end == nil && producers.window(of: entry.transaction.producer.id) == nil {
+            found.append(
+                ProducerDescription(
+                    producer: entry.transaction.producer, lastSequence: -1, idleMilliseconds: 0,
+                    open: (entry.transaction, entry.offset)))
+        }
+        return found
+    }
+
+    /// The decision on a batch with a producer id.
+    enum Admission {
+        case append
+        /// Append the batch after a `begin` entry.
+        case begin(TransactionIdentity)
+        /// Append no marker, since its transaction is not open here.
+        case confirm
+        case duplicate(Offset)
+        case refused(ProducerError)
+    }
+
+    /// Checks a batch with a producer id against the log's producers and transactions.
+    func admission(of header: BatchHeader, as role: TransactionRole?) -> Admission {
+        let open = transactions.openEntry(of: header.producerID)?.transaction
+        if case .end(let ticket) = role {
+            return open?.ticket == ticket || open?.ticket == .unknown ? .append : .confirm
+        }
+        let verdict = producers.judge(header)
+        if case .duplicate(let offset) = verdict { return .duplicate(offset) }
+        var admission = Admission.append
+        if case .member(let id, let grant) = role {
+            admission = self.admission(of: header, to: id, by: grant, beside: open)
+        } else if header.attributes.isTransactional || open != nil {
+            admission = .refused(open == nil ? .notAdmitted : .inTransaction)
+        }
+        guard case .refused(let error) = verdict else { return admission }
+        // The batch before this one may be waiting for its admission too.
+        if case .outOfOrder = error, case .refused = admission { return admission }
+        return .refused(error)
+    }
+
+    private func admission(
+        of header: BatchHeader, to id: TransactionalID, by grant: TransactionGrant?,
+        beside open: TransactionIdentity?
+    ) -> Admission {
+        if let open, open.id == id, open.producer == header.producer,
+            grant?.ticket ?? open.ticket == open.ticket
+        {
+            return .append
+        }
+        guard let grant else { return .refused(.notAdmitted) }
+        guard open == nil else { return .refused(.earlierTransactionOpen) }
+        guard transactions.openCount < TransactionTable.openCountMax else {
+            return .refused(.tooManyTransactions(limit: TransactionTable.openCountMax))
+        }
+        guard
+            header.baseSequence <= grant.sequenceMax
+                || producers.window(of: header.producerID) != nil
+        else {
+            return .refused(.outOfOrder(expected: grant.sequenceMax, received: header.baseSequence))
+        }
+        return .begin(TransactionIdentity(id: id, producer: header.producer, ticket: grant.ticket))
+    }
+
+    /// Records a batch or a `begin` entry that is about to be written.
+    func noteProducer(of entry: LogEntry, at index: LogIndex) {
+        if entry.kind == .batch {
+            unsafe noteProducer(of: entry.payload.bytes, at: index, entry.baseOffset)
+        } else if entry.kind == .begin {
+            guard let transaction = TransactionIdentity(payload: entry.payload.array) else {
+                preconditionFailure("entry \(index) was not checked")
+            }
+            transactions.begin(transaction, at: index, entry.baseOffset)
+        }
+    }
+
+    /// Records a batch that is about to be written.
+    func noteProducer(of batch: UnsafeRawBufferPointer, at index: LogIndex, _ offset: Offset) {
+        let header = unsafe BatchHeader(reading: batch)
+        if header.attributes.isTransactional {
+            unsafe transactions.note(batch: batch, at: index, offset)
+        }
+        guard header.isOfProducer else { return }
+        producers.note(header, at: offset, now: producerTime) {
+            transactions.openEntry(of: $0) != nil
+        }
+    }
+
+    /// Forgets idle producers, except those with an open transaction.
+    func expireProducers() {
+        producers.expire(now: producerTime) { transactions.openEntry(of: $0) != nil }
+    }
+
+    /// Settles the transactions whose markers are committed.
+    func settleTransactions() {
+        // A damaged entry may be a marker, and the table is rebuilt after its repair.
+        guard !transactions.entries.isEmpty, !awaitsRewrite else { return }
+        transactions.settle(through: settings.commitRule == .byCaller ? commitIndex : lastIndex)
+    }
+}
+
+/// A producer as one log knows it.
+package struct ProducerDescription: Sendable {
+    package var producer: ProducerIdentity
+    /// The sequence number of its last record; -1 without any.
+    package var lastSequence: Int32
+    /// The time since its last batch, while the log was open.
+    package var idleMilliseconds: Int64
+    /// Its open transaction, and the first offset of that.
+    package var open: (transaction: TransactionIdentity, offset: Offset)?
+}

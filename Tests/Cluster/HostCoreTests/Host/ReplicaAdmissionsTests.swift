@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import HostCore
+import Participation
+import RaftCore
+import Records
+import Replication
+import Testing
+
+private struct Queued: QueuedBatch {
+    var buffer: BatchBuffer
+    var part: TransactionPart?
+}
+
+@Suite("The admission of transactions to a replica")
+struct ReplicaAdmissionsTests {
+    private let transaction = TransactionIdentity(
+        id: TransactionalID("p") ?? .unknown, producer: ProducerIdentity(id: 7, epoch: 0),
+        ticket: TransactionTicket(1))
+    private let cluster: HostCluster
+    private var admissions = ReplicaAdmissions<Queued>()
+    private var leader: Replica { cluster.replica(1) }
+
+    init() throws { cluster = try HostCluster() }
+
+    private func records(_ sequence: Int32) -> Queued {
+        var builder = BatchBuilder()
+        builder.append(key: nil, value: [1], timestamp: .init(milliseconds: 1))
+        let batch = builder.finish()
+        BatchHeader.number(batch.mutableBytes, producerID: 7, epoch: 0, baseSequence: sequence)
+        BatchHeader.seal(
+            batch.mutableBytes, attributes: BatchAttributes(rawValue: 0x10),
+            maxTimestamp: .init(milliseconds: 1))
+        return Queued(buffer: batch, part: .records(transaction.id, adds: false))
+    }
+
+    private var marker: Queued {
+        Queued(
+            buffer: TransactionOutcome.abort.marker(
+                of: transaction.producer, at: .init(milliseconds: 1)), part: .marker(transaction))
+    }
+
+    /// Takes the owner's step, and returns its questions.
+    @discardableResult
+    private mutating func step(_ queue: Queued...) throws -> [TransactionCall] {
+        let batches = admissions.takeGranted(at: leader) + queue
+        guard !batches.isEmpty else { return admissions.takeQuestions() }
+        let result = try admissions.append(batches, bytes: 100, to: leader, of: cluster[1].node)
+        for case (let batch, .refused(let error)) in zip(batches, result.outcomes) {
+            let isParked = admissions.park(batch, after: error, at: leader)
+            #expect(isParked)
+        }
+        return admissions.takeQuestions()
+    }
+
+    private mutating func grant(_ questions: [TransactionCall]) throws {
+        try #require(questions.count == 1)
+        #expect(admissions.note(.granted(transaction.ticket), to: questions[0]).isEmpty)
+    }
+
+    @Test("writes parked batches after their grant, before the marker of the same step")
+    mutating func granted() throws {
+        try grant(step(records(0), records(1)))
+        #expect(leader.log.nextOffset == .zero)
+        try step(records(2), marker)
+        cluster.run(seconds: 1)
+        for server in UInt32(1)...3 {
+            #expect(cluster.replica(server).log.lastStableOffset == Offset(4))
+        }
+    }
+
+    @Test("does not use a grant that the marker has overtaken")
+    mutating func overtaken() throws {
+        let questions = try step(records(0))
+        try step(marker)
+        try grant(questions)
+        let again = try #require(try step().first)
+        #expect(admissions.note(.refused(.fenced), to: again).count == 1)
+        #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
+    }
+
+    @Test("does not use a grant of an earlier term")
+    mutating func laterTerm() throws {
+        try grant(step(records(0)))
+        #expect(admissions.takeStale(at: leader).isEmpty)
+        for (from, to) in [(1, 2), (2, 1)] as [(UInt32, UInt32)] {
+            cluster[from].node.perform(.transfer(to: HostCluster.id(to)), of: HostCluster.group)
+            cluster.run(seconds: 1)
+            #expect(cluster.leaders == [to])
+        }
+        try step()
+        #expect(leader.log.nextOffset == .zero)
+        #expect(admissions.takeStale(at: leader).count == 1)
+    }
+
+    @Test("is followed by inquiries of the leader while the transaction stays open")
+    mutating func inquiries() throws {
+        try grant(step(records(0)))
+        try step()
+        let inquiry = TransactionCall.inquire(transaction, HostCluster.group.participant)
+        for server in UInt32(1)...2 { cluster[server].inquiries.interval = 1000 }
+        for (round, expected) in [[], [inquiry], []].enumerated() {
+            if round == 2 { try step(marker) }
+            cluster.run(seconds: 1)
+            #expect(cluster[1].takeInquiries() == expected)
+            #expect(cluster[1].takeInquiries() == [] && cluster[2].takeInquiries() == [])
+        }
+    }
+}
