@@ -246,6 +246,20 @@ groups:
             members, its consumers have stopped. With members, they are too slow or stuck at a record. If nobody
             needs the group any more: `cordwood group delete {{ $labels.group }}`.
 
+      # By default no transaction may be open for more than 15 minutes: kafka.transactions.timeout_max.
+      - alert: CordwoodTransactionStuck
+        expr: cordwood_transaction_oldest_age_seconds > 20 * 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A transaction at Cordwood server {{ $labels.instance }} began {{ $value | humanizeDuration }} ago
+          description: >-
+            Readers of committed records wait for it in each of its partitions. `cordwood transaction list` shows
+            its id and state. If it is Ongoing, its producer hangs and has a long timeout:
+            `cordwood transaction abort ID`. If it is PrepareCommit or PrepareAbort, one of its partitions or groups
+            cannot be written: see `cordwood transaction describe ID` and `cordwood cluster status`.
+
       - alert: CordwoodCertificateEnds
         expr: cordwood_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels:

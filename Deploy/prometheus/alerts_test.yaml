@@ -427,6 +427,27 @@ tests:
           - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="stopped"}
             value: 1
 
+  - name: a transaction has not ended after twenty minutes
+    interval: 1m
+    input_series:
+      - series: cordwood_transaction_oldest_age_seconds{job="cordwood", instance="one"}
+        values: 0+60x25 0+0x10
+      # Transactions that last as long as the default settings allow.
+      - series: cordwood_transaction_oldest_age_seconds{job="cordwood", instance="two"}
+        values: 0+60x15 0+60x15
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 22m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 23m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodTransactionStuck", alertstate="firing", severity="warning", job="cordwood", instance="one"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 26m
+        exp_samples: []
+
   - name: a certificate ends within a week
     interval: 1h
     input_series:
