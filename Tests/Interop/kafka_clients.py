@@ -10,6 +10,7 @@ import asyncio
 import base64
 import json
 import subprocess
+import time
 import typing
 
 import aiokafka
@@ -107,9 +108,11 @@ class KafkaPython:
             else:
                 consumer.seek(place, start)
             end = consumer.end_offsets([place])[place]
-            read = []
+            read, deadline = [], time.monotonic() + SECONDS
             while consumer.position(place) < end:
-                for message in consumer.poll(timeout_ms=SECONDS * 1000).get(place, []):
+                # A poll that finds only markers returns at its timeout.
+                assert time.monotonic() < deadline, f"the end was not reached in {SECONDS} s"
+                for message in consumer.poll(timeout_ms=50).get(place, []):
                     read.append(Record(message.key, message.value, list(message.headers),
                                        message.timestamp))
             return read
@@ -155,7 +158,7 @@ class Aiokafka:
                 end = (await consumer.end_offsets([place]))[place]
                 read = []
                 while await consumer.position(place) < end:
-                    for message in (await consumer.getmany(timeout_ms=1000)).get(place, []):
+                    for message in (await consumer.getmany(timeout_ms=50)).get(place, []):
                         read.append(Record(message.key, message.value, list(message.headers),
                                            message.timestamp))
                 return read

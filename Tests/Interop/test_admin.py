@@ -73,11 +73,11 @@ def test_every_path_of_the_description_answers(server):
         if "get" not in methods:
             continue
         filled = path.replace("{topic}", "default").replace("{group}", "nobody")
-        filled = filled.replace("{trace_id}", "a" * 32)
+        filled = filled.replace("{trace_id}", "a" * 32).replace("{id}", "nobody")
         if path == "/access/check":
             filled += "?principal=a&operation=READ&resource_type=TOPIC&name=b"
         status, _, answer = call(server, "/api/v1" + filled)
-        assert status == (404 if "{group}" in path else 200), (path, answer)
+        assert status == (404 if "{group}" in path or "{id}" in path else 200), (path, answer)
 
 
 def test_errors_say_what_helps(server):

@@ -120,6 +120,27 @@ def violations(page, *rules):
             for each in found if each["impact"] in ("serious", "critical")]
 
 
+def test_an_open_transaction_is_shown_until_it_ends(page, site):
+    name = SCRIPTS[1] + "/" + "long" * 20
+    producer = confluent_kafka.Producer({"bootstrap.servers": site.kafka, "transactional.id": name})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("invoices", b"open", partition=0)
+    assert producer.flush(60) == 0
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": site.kafka, "group.id": GROUP})
+    producer.send_offsets_to_transaction(
+        [confluent_kafka.TopicPartition(ORDERS, 0, 11)], consumer.consumer_group_metadata(), 60)
+    consumer.close()
+    page.goto("/#/groups")
+    cells = page.locator("[aria-label='Open transactions'] tbody tr > *")
+    expect(cells).to_have_text([name, "open", "invoices 0", GROUP, re.compile(r"\d+ m?s")])
+    assert page.evaluate("window.hit") is None and violations(page) == []
+    page.set_viewport_size({"width": 360, "height": 800})
+    assert page.evaluate("document.documentElement.scrollWidth - innerWidth") <= 0
+    producer.abort_transaction(60)
+    expect(page.get_by_text("No transaction is open.")).to_be_visible(timeout=15_000)
+
+
 def test_wrong_addresses_do_no_harm(page):
     for path in ("nowhere", "constructor", "%", "servers/1"):
         page.goto(f"/#/{path}")

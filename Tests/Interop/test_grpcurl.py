@@ -34,6 +34,8 @@ METHODS = {
         "ListUsers", "SetUserCredentials", "RemoveUser", "ListQuotas", "SetQuotas",
         "ListRefusedKeys", "RefuseKey", "AcceptKey"},
     "cordwood.v1.ProducerService": {"AllocateProducerId"},
+    "cordwood.v1.TransactionService": {
+        "ListTransactions", "DescribeTransaction", "AbortTransaction"},
     "grpc.health.v1.Health": {"Check", "Watch"},
     "grpc.reflection.v1.ServerReflection": {"ServerReflectionInfo"},
     "grpc.reflection.v1alpha.ServerReflection": {"ServerReflectionInfo"},

@@ -179,38 +179,6 @@ def committed(server, group, topic):
     return place.offset
 
 
-@pytest.mark.parametrize("client", KAFKA_CLIENTS[1:], ids=by_name)
-def test_a_transactional_producer_is_told_that_there_are_none(server, client):
-    """At once, and not by waiting until it gives up."""
-    began = time.monotonic()
-    if client is CONFLUENT:
-        producer = confluent_kafka.Producer({
-            "bootstrap.servers": server.kafka, "transactional.id": "t"})
-        with pytest.raises(confluent_kafka.KafkaException):
-            producer.init_transactions(SECONDS)
-    elif client.name == "kafka-python":
-        producer = kafka.KafkaProducer(bootstrap_servers=server.kafka, transactional_id="t")
-        with pytest.raises(kafka.errors.KafkaError):
-            producer.init_transactions()
-        producer.close(timeout=1)
-    else:
-        import asyncio
-
-        import aiokafka
-
-        async def run():
-            producer = aiokafka.AIOKafkaProducer(
-                bootstrap_servers=server.kafka, transactional_id="t")
-            try:
-                await asyncio.wait_for(producer.start(), SECONDS)
-            finally:
-                await producer.stop()
-
-        with pytest.raises(aiokafka.errors.KafkaError):
-            asyncio.run(run())
-    assert time.monotonic() - began < SECONDS / 2
-
-
 @pytest.mark.parametrize("client", KAFKA_CLIENTS, ids=by_name)
 def test_sixty_partitions_are_read_over_one_connection(server, make_topic, client):
     """Fetches of many partitions, by sessions where the client has them."""

@@ -38,8 +38,8 @@ from kafka_wire import (
 WANTED = {
     0: (0, 9), 1: (4, 12), 2: (1, 7), 3: (0, 12), 8: (2, 8), 9: (1, 8), 10: (0, 4), 11: (0, 7),
     12: (0, 4), 13: (0, 4), 14: (0, 5), 15: (0, 5), 16: (0, 4), 18: (0, 3), 19: (2, 7), 20: (1, 6),
-    21: (0, 2), 22: (0, 4), 23: (2, 4), 32: (1, 4), 33: (0, 2), 35: (1, 2), 37: (0, 3), 42: (0, 2),
-    44: (0, 1), 47: (0, 0), 60: (0, 0), 75: (0, 0)}
+    21: (0, 2), 22: (0, 4), 23: (2, 4), 24: (0, 3), 25: (0, 3), 26: (0, 3), 28: (0, 3), 32: (1, 4),
+    33: (0, 2), 35: (1, 2), 37: (0, 3), 42: (0, 2), 44: (0, 1), 47: (0, 0), 60: (0, 0), 75: (0, 0)}
 TIME = 1_700_000_000_000
 
 
@@ -93,8 +93,8 @@ def test_features_have_no_minimum_of_0(wire):
         response = wire.ask(api_versions(version))
         features = {row.name: row for row in response.supported_features or []}
         assert version > 3 or all(row.min_version >= 1 for row in features.values())
-        # They would call for protocols that are not spoken here.
-        assert "group.version" not in features and "transaction.version" not in features
+        # It would call for a protocol that is not spoken here.
+        assert "group.version" not in features
 
 
 def test_bytes_behind_a_request_are_ignored(wire, topic):

@@ -12,6 +12,7 @@ from kafka_fixtures import make_topic, server, topic  # noqa: F401
 from kafka_wire import (
     NONE, Wire, answer_to, api_versions, batch, fetch, fetched, list_offsets, listed, metadata,
     produce, produced)
+from transaction_wire import Transactor, describe_producers, marker
 
 names = itertools.count()
 
@@ -249,12 +250,37 @@ REQUESTS = {
     75: (topic_partitions, ()),
 }
 
+# Requests about a producer whose open transaction has the topic and the group of its own name.
+TRANSACTION_REQUESTS = {
+    24: lambda version, owner: owner.add_request([(owner.name, 0)], version),
+    25: lambda version, owner: producer.AddOffsetsToTxnRequest(
+        version=version, group_id=owner.name, **owner.identity),
+    26: lambda version, owner: owner.end_request(True, version),
+    27: lambda version, owner: marker(owner.producer, owner.name),
+    28: lambda version, owner: owner.offset_request(owner.name, owner.name, 1, version),
+    61: lambda version, owner: describe_producers(owner.name),
+    65: lambda version, owner: admin.DescribeTransactionsRequest(
+        version=version, transactional_ids=[owner.name]),
+    66: lambda version, owner: admin.ListTransactionsRequest(
+        version=version, state_filters=[], producer_id_filters=[], duration_filter=-1),
+}
+
+
+def in_transaction(wire, key):
+    def make(version, topic):
+        owner = Transactor.started(wire, topic)
+        owner.write(topic, b"three")
+        assert owner.add_group(topic) == NONE
+        return TRANSACTION_REQUESTS[key](version, owner)
+
+    return make
+
 
 def error_codes(value):
     """All error codes in an answer, as deep as they stand."""
     if isinstance(value, dict):
         for name, field in value.items():
-            if name == "error_code":
+            if name.endswith("error_code"):
                 yield field
             else:
                 yield from error_codes(field)
@@ -269,9 +295,9 @@ def wire(server):
         yield wire
 
 
-@pytest.mark.parametrize("key", REQUESTS)
+@pytest.mark.parametrize("key", [*REQUESTS, *TRANSACTION_REQUESTS])
 def test_each_version_is_served(server, wire, make_topic, key):
-    make, tolerated = REQUESTS[key]
+    make, tolerated = REQUESTS.get(key) or (in_transaction(wire, key), ())
     offered, = [row for row in wire.ask(api_versions()).api_keys if row.api_key == key]
     first = max(offered.min_version, 3) if key == 0 else offered.min_version
     tried = 0
@@ -301,10 +327,11 @@ def test_each_version_is_served(server, wire, make_topic, key):
 
 def test_each_key_that_is_advertised_was_tried(wire):
     assert wire.unregister(77) == 102
-    assert {row.api_key for row in wire.ask(api_versions()).api_keys} == {*REQUESTS, 64}
+    assert {row.api_key for row in wire.ask(api_versions()).api_keys} == {
+        *REQUESTS, *TRANSACTION_REQUESTS, 64}
 
 
-@pytest.mark.parametrize("version", range(3, 12))
+@pytest.mark.parametrize("version", range(3, 13))
 def test_what_each_version_produces_each_version_fetches(wire, topic, version):
     encoded = batch([b"one", b"two"])
     assert produced(wire.ask(produce(topic, encoded, version=version))).base_offset == 0
