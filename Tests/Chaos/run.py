@@ -31,6 +31,7 @@ from hosts import Cluster  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
 from report import Timeline  # noqa: E402
+from transactions import TransactionalWorkload  # noqa: E402
 from workload import Workload  # noqa: E402
 
 WRITERS = (Idempotent, Plain, KafkaPython, Caller)
@@ -40,14 +41,12 @@ OPERATORS = (Topics, Settings, Retention, Rules)
 class Run:
     """One cluster with its clients."""
 
-    def __init__(self, cluster, seed, compacts):
+    def __init__(self, cluster, workload):
         self.cluster = cluster
         self.violations = []
         self.began = time.monotonic()
         self.timeline = Timeline()
-        operators = [kind(cluster, seed) for kind in OPERATORS]
-        self.workload = (CompactingWorkload(cluster, seed, WRITERS, operators, members=2) if compacts
-                         else Workload(cluster, WRITERS, operators, members=2))
+        self.workload = workload
 
     def say(self, text):
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
@@ -109,6 +108,15 @@ class Run:
         return f"\n{table}\n\n{self.workload.summary()}"
 
 
+def choose_workload(cluster, arguments):
+    if arguments.transactions:
+        return TransactionalWorkload(cluster, arguments.seed)
+    operators = [kind(cluster, arguments.seed) for kind in OPERATORS]
+    if arguments.compaction:
+        return CompactingWorkload(cluster, arguments.seed, WRITERS, operators, members=2)
+    return Workload(cluster, WRITERS, operators, members=2)
+
+
 def parse():
     parser = argparse.ArgumentParser(prog="scripts/chaos", description=__doc__.splitlines()[0])
     parser.add_argument("--minutes", type=float, default=1, help="how long it runs before the faults end (1)")
@@ -116,8 +124,11 @@ def parse():
                         default=os.environ.get("SEED", random.SystemRandom().randrange(2**32)),
                         help="repeats the faults of a run (SEED, or a random one)")
     parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}")
-    parser.add_argument("--compaction", action="store_true",
-                        help="add a compacted topic that is cleaned all the time")
+    workloads = parser.add_mutually_exclusive_group()
+    workloads.add_argument("--compaction", action="store_true",
+                           help="add a compacted topic that is cleaned all the time")
+    workloads.add_argument("--transactions", action="store_true",
+                           help="replace the clients by an exactly-once pipeline, whose workers fail too")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
@@ -153,10 +164,11 @@ def main():
         arguments.kinds = [kind for kind in arguments.kinds if kind != "clock"]
     command = f"scripts/chaos --minutes {arguments.minutes:g} --seed {arguments.seed}" + (
         f" --faults {arguments.faults}" if arguments.faults else "") + (
-        " --compaction" if arguments.compaction else "")
+        " --compaction" if arguments.compaction else "") + (
+        " --transactions" if arguments.transactions else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)
-    run = Run(cluster, arguments.seed, arguments.compaction)
+    run = Run(cluster, choose_workload(cluster, arguments))
     try:
         try:
             run.start()
@@ -171,13 +183,15 @@ def main():
         violations = run.found()
         if violations:
             # Before anything else can fail.
-            print("\n".join(["", *violations[:20], "", f"repeat with: {command}"]), flush=True)
+            print("\n".join(["", *violations[:40], "", f"repeat with: {command}"]), flush=True)
             print(f"\n{cluster.describe()}\n", flush=True)
         if violations or arguments.keep:
             # The script removes its own temporary folder.
             folder = os.environ.get("CHAOS_FOLDER", tempfile.gettempdir())
             kept = arguments.keep or pathlib.Path(folder, f"cordwood-chaos-{arguments.seed}")
             cluster.keep(kept)
+            if arguments.transactions:
+                run.workload.keep(kept)
             print(f"kept: {kept}")
         if violations:
             return 1
