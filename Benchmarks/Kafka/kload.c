@@ -10,6 +10,7 @@
 // bytes little-endian, so that a reader can tell whether one is missing or in the wrong place.
 //
 // The modes for many partitions are in keyed/: create and offsets in topic.c, keyed in load.c.
+// The mode transactions is in transactions.c.
 
 #include "kload.h"
 
@@ -58,7 +59,7 @@ void sleep_until(double moment) {
     }
 }
 
-static double cpu_seconds(void) {
+double cpu_seconds(void) {
     struct rusage usage;
     getrusage(RUSAGE_SELF, &usage);
     return (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
@@ -190,7 +191,7 @@ static void send_record(rd_kafka_t *client, rd_kafka_topic_t *topic, char *paylo
     }
 }
 
-static int compare(const void *left, const void *right) {
+int compare_doubles(const void *left, const void *right) {
     double a = *(const double *)left, b = *(const double *)right;
     return (a > b) - (a < b);
 }
@@ -209,7 +210,7 @@ static void report(int64_t records, double seconds, double cpu, const char *more
 }
 
 static void report_latencies(double seconds, double cpu) {
-    qsort(latencies, (size_t)options.records, sizeof *latencies, compare);
+    qsort(latencies, (size_t)options.records, sizeof *latencies, compare_doubles);
     char more[256];
     snprintf(more, sizeof more,
              ", \"p50_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": %.1f",
@@ -367,7 +368,7 @@ static void run_consume(rd_kafka_t *client) {
 
 static _Noreturn void usage(int status) {
     fprintf(status ? stderr : stdout,
-            "usage: kload produce|consume|sync|rate|create|offsets|keyed [options]\n"
+            "usage: kload produce|consume|sync|rate|create|offsets|keyed|transactions [options]\n"
             "  --brokers HOST:PORT   where to connect\n"
             "  --topic NAME          partition 0 of it (default: kload)\n"
             "  --records N           how many, or at most how many (default: 1000000)\n"
@@ -389,7 +390,9 @@ static _Noreturn void usage(int status) {
             "  --warm-up SECONDS     keyed: load before the measured time (default: 0)\n"
             "  --seconds SECONDS     keyed: the measured time (default: 10)\n"
             "  --full-speed          keyed: ignore --rate, and consume only afterwards\n"
-            "  --samples FILE        keyed: where to write the times of each record\n");
+            "  --samples FILE        keyed: where to write the times of each record\n"
+            "transactions takes --partitions, --producers, --warm-up and --seconds too, and\n"
+            "--records for the records of one transaction\n");
     exit(status);
 }
 
@@ -462,10 +465,11 @@ static void read_options(int count, char **arguments) {
 
 int main(int count, char **arguments) {
     read_options(count, arguments);
-    void (*run_alone)(void) = strcmp(options.mode, "create") == 0    ? run_create
-                              : strcmp(options.mode, "offsets") == 0 ? run_offsets
-                              : strcmp(options.mode, "keyed") == 0   ? run_keyed
-                                                                     : NULL;
+    void (*run_alone)(void) = strcmp(options.mode, "create") == 0         ? run_create
+                              : strcmp(options.mode, "offsets") == 0      ? run_offsets
+                              : strcmp(options.mode, "keyed") == 0        ? run_keyed
+                              : strcmp(options.mode, "transactions") == 0 ? run_transactions
+                                                                          : NULL;
     if (run_alone) {
         run_alone();
         return 0;

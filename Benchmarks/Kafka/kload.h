@@ -26,6 +26,8 @@ extern struct options options;
 _Noreturn void die(const char *what, const char *why);
 double now(void);
 void sleep_until(double moment);
+double cpu_seconds(void);
+int compare_doubles(const void *left, const void *right);
 char *make_payload(void);
 
 // Splits NAME=VALUE. Returns the name, which the caller frees; the value lies in the same block.
@@ -40,3 +42,4 @@ rd_kafka_topic_partition_list_t *all_partitions(int64_t offset);
 void run_create(void);
 void run_offsets(void);
 void run_keyed(void);
+void run_transactions(void);
