@@ -41,7 +41,7 @@ struct HelpTests {
     func kafka() async {
         let captured = CapturedSession()
         #expect(await captured.run("reference", "kafka") == .success)
-        #expect(captured.output.contains("\n| 0 | Produce | 0 to 11 |\n"))
+        #expect(captured.output.contains("\n| 0 | Produce | 0 to 12 |\n"))
         #expect(captured.output.contains("\n| 47 | OffsetDelete | 0 |\n"))
     }
 

@@ -7,7 +7,7 @@ import Testing
 struct ApiKeyTests {
     @Test("Produce is listed from 0 on, since older clients compress nothing otherwise")
     func produce() {
-        #expect(ApiKey.produce.versions == 0...11)
+        #expect(ApiKey.produce.versions == 0...12)
     }
 
     @Test("flexible versions have the headers with tagged fields")
@@ -27,9 +27,9 @@ struct ApiKeyTests {
         #expect(ApiKey.apiVersions.requestHeaderVersion(for: 3) == 2)
     }
 
-    @Test("no key of transactions or other brokers is listed")
+    @Test("no key of other brokers or of the newer group protocols is listed")
     func unlisted() {
-        for key in [4, 5, 6, 7, 24, 25, 26, 28, 68, 71, 76] as [Int16] {
+        for key in [4, 5, 6, 7, 68, 71, 76] as [Int16] {
             #expect(ApiKey(rawValue: key) == nil)
         }
     }
