@@ -7,7 +7,7 @@ import pytest
 from confluent_kafka import TopicPartition
 
 from cluster import SECONDS, Cluster
-from kafka_wire import NONE, Wire, fetch, fetched
+from kafka_wire import NONE, NOT_LEADER, Wire, fetch, fetched
 from server import eventually
 from transaction_clients import (
     PRODUCERS, AiokafkaProducer, ConfluentProducer, KafkaPythonProducer, create, read,
@@ -15,7 +15,7 @@ from transaction_clients import (
 from transaction_proxy import Proxy
 from transaction_wire import (
     GROUPS, NOT_COORDINATOR, READ_COMMITTED, TOPIC_AUTHORIZATION_FAILED, Transactor,
-    find_coordinator, folder_of, lead, part, settle)
+    describe_producers, find_coordinator, folder_of, lead, part, settle)
 
 
 @pytest.fixture(scope="module")
@@ -144,6 +144,23 @@ def test_a_follower_without_derived_files_lists_an_abort_of_earlier_segments(clu
         path.unlink()
     follower.start()
     assert aborted_producers() == before
+
+
+def test_each_replica_describes_the_producers(cluster):
+    def answer(server, topic):
+        with Wire(server) as wire:
+            return wire.ask(describe_producers(topic)).topics[0].partitions[0]
+
+    topic, alone = create(cluster, replicas=3), create(cluster, replicas=1)
+    with ConfluentProducer(cluster, topic) as producer:
+        producer.begin()
+        producer.write(topic, "open")
+        for number, server in cluster.servers.items():
+            [found] = eventually(lambda: answer(server, topic).active_producers, SECONDS, "a row")
+            assert found.current_txn_start_offset == 0
+            code = NONE if number == cluster.leader(alone) else NOT_LEADER
+            eventually(lambda: answer(server, alone).error_code == code, SECONDS, f"error {code}")
+        producer.abort()
 
 
 def test_a_new_replica_ends_a_transaction_whose_first_records_were_deleted(cluster):

@@ -7,7 +7,7 @@ internal import Faults
 internal import KafkaProtocol
 internal import Records
 
-/// DescribeProducers: the producers of partitions that this server leads (KIP-664).
+/// DescribeProducers: the producers of partitions, as the replicas here know them (KIP-664).
 extension RequestHandlers {
     func describeProducers(_ request: DescribeProducersRequest, _ context: RequestContext) async
         -> DescribeProducersResponse
@@ -23,8 +23,8 @@ extension RequestHandlers {
                 var row = DescribeProducersResponse.PartitionResponse()
                 row.partitionIndex = number
                 do throws(Fault) {
-                    let partition = try ledPartition(
-                        topic.name, number, in: context.scope, for: .read)
+                    let partition = try context.scope.partition(topic.name, Int(number), for: .read)
+                    try checkReplica(of: partition)
                     let now = broker.time
                     row.activeProducers = try await partition.describeProducers().map {
                         Self.row($0, at: now)
@@ -37,6 +37,14 @@ extension RequestHandlers {
             response.topics.append(rows)
         }
         return response
+    }
+
+    private func checkReplica(of partition: Partition) throws(Fault) {
+        let id = try broker.topic(of: partition).topicID
+        let replicas = broker.leadership(of: id, partition: partition.number)?.replicas
+        guard replicas?.contains(broker.serverNumber) ?? true else {
+            throw Fault(.notLeader, "\(partition.name) has no replica here")
+        }
     }
 
     private static func row(_ found: ProducerDescription, at now: Timestamp)
