@@ -8,6 +8,7 @@ skipped.
 import contextlib
 import json
 import os
+import pathlib
 import re
 import subprocess
 import urllib.parse
@@ -187,6 +188,25 @@ def test_the_last_records_lie_before_a_long_aborted_transaction(shared, topic):
     settle(shared, topic, 3005)
     assert consume(shared, topic, "--from", "-2") == ["a2", "a3"]
     assert consume(shared, topic, "--from", "-9") == ["a1", "a2", "a3"]
+
+
+def test_a_group_with_pending_offsets_is_not_deleted(shared, topic):
+    group = f"{topic}-readers"
+    output(shared, "group", "reset", group, "--topic", topic, "--to", "start", "--yes")
+    writer = Writer(shared, f"{topic}-writer").begin(topic, "a1").add_offset(group, topic, 1)
+    refusal = run(shared, "group", "delete", group, "--yes").stderr
+    assert "has offsets in an open transaction" in refusal
+    writer.abort()
+    eventually(lambda: run(shared, "group", "delete", group, "--yes").returncode == 0, SECONDS,
+               "the group is deleted")
+
+
+def test_a_segments_dump_names_transactions(shared, topic):
+    Writer(shared, f"{topic}-writer").begin(topic, "a1").commit()
+    settle(shared, topic, 2)
+    stores = pathlib.Path(shared.data).glob("partitions/*/*.store")
+    dumps = "".join(run(shared, "debug", "dump-segment", store).stdout for store in stores)
+    assert "transaction of producer" in dumps and "transaction marker of producer" in dumps
 
 
 def test_the_books_api_reads_committed_records(cluster):  # noqa: F811

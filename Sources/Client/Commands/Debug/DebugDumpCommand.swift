@@ -65,7 +65,10 @@ struct DebugDumpCommand: Verb {
         let codec = batch.attributes.codec.map { "\($0)" } ?? "unknown"
         let time = batch.attributes.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp
         let isThinned = batch.recordCount <= batch.lastOffsetDelta
+        let role = batch.attributes.isControl ? "transaction marker" : "transaction"
         return "\(time.text), compression \(codec)"
+            + (batch.attributes.isTransactional
+                ? ", \(role) of producer \(batch.producerID), epoch \(batch.producerEpoch)" : "")
             + (isThinned
                 ? ", compacted to \(HumanText.noun(Int(batch.recordCount), "record"))" : "")
     }

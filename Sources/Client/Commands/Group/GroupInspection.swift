@@ -68,8 +68,9 @@ struct GroupLagCommand: Verb {
             "cordwood group lag billing --watch 2s", "cordwood group lag --all -o jsonl",
             """
             Records are those that are there to be consumed; records that retention removed do not \
-            count. Seconds are the time since the first of them arrived. A dash stands where \
-            nothing was committed or it cannot be told.
+            count, and markers and aborted records behind the first one do. Seconds are the time \
+            since the first record arrived. A dash stands where nothing was committed or it \
+            cannot be told.
             """))
 
     @Argument(help: "The group.")

@@ -180,7 +180,13 @@ extension GroupCoordinator {
         let response = await perform(
             .deleteGroups(DeleteGroups(groupIDs: [id])), of: id, evenWhileLoading: true)
         guard case .deleteGroups(let answer) = response else { mismatch() }
-        if let error = answer.errors.compactMap({ $0 }).first { throw Fault(error, group: id) }
+        guard let error = answer.errors.compactMap({ $0 }).first else { return }
+        if error == .nonEmptyGroup, try await overview(of: id)?.members.isEmpty == true {
+            throw Fault(
+                .groupNotEmpty, "the group \(id) has offsets in an open transaction",
+                hint: "Wait until it ends; cordwood transaction list shows it.")
+        }
+        throw Fault(error, group: id)
     }
 }
 
