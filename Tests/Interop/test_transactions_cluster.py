@@ -147,19 +147,21 @@ def test_a_follower_without_derived_files_lists_an_abort_of_earlier_segments(clu
 
 
 def test_each_replica_describes_the_producers(cluster):
-    def answer(server, topic):
+    def answer(server, topic, wanted):
+        request = describe_producers(topic)
         with Wire(server) as wire:
-            return wire.ask(describe_producers(topic)).topics[0].partitions[0]
+            return eventually(lambda: list(filter(wanted, wire.ask(request).topics[0].partitions)),
+                              SECONDS, f"the answer about {topic}")[0]
 
     topic, alone = create(cluster, replicas=3), create(cluster, replicas=1)
     with ConfluentProducer(cluster, topic) as producer:
         producer.begin()
         producer.write(topic, "open")
         for number, server in cluster.servers.items():
-            [found] = eventually(lambda: answer(server, topic).active_producers, SECONDS, "a row")
+            [found] = answer(server, topic, lambda row: row.active_producers).active_producers
             assert found.current_txn_start_offset == 0
             code = NONE if number == cluster.leader(alone) else NOT_LEADER
-            eventually(lambda: answer(server, alone).error_code == code, SECONDS, f"error {code}")
+            answer(server, alone, lambda row, code=code: row.error_code == code)
         producer.abort()
 
 
