@@ -7,6 +7,7 @@ import sys
 import time
 
 import pytest
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from clients import ROOT
@@ -27,6 +28,23 @@ def server(binary, tmp_path_factory):
     yield server
     assert server.is_running(), f"a test brought the server down:\n{server.log()}"
     assert server.stop() == 0
+
+
+def test_librdkafka_keeps_its_position_if_it_is_reassigned_while_an_offset_is_pending(server):
+    topic = create(server)
+    consumer = Consumer({"bootstrap.servers": server.kafka, "group.id": topic, "log_level": 0,
+                         "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+    with ConfluentProducer(server, topic) as producer:
+        producer.transact(topic, "processed", "next")
+        consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
+        producer.begin()
+        producer.send_offset(topic, topic, 2)
+        for _ in range(3):
+            consumer.assign([TopicPartition(topic, 0)])
+            assert consumer.poll(1.5) is None
+        producer.abort()
+    assert consumer.poll(SECONDS).value() == b"next"
+    consumer.close()
 
 
 @each_producer

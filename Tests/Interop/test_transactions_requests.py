@@ -146,7 +146,7 @@ def test_a_pending_offset_is_unstable_until_its_transaction_ends(wire, topic, is
         assert producer.commit_offset(topic, topic, 9, generation=3, member="gone") in (
             UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION)
         assert producer.commit_offset(topic, topic, offset) == NONE
-        assert fetch_offset(wire, topic, topic) == (UNSTABLE_OFFSET_COMMIT, -1)
+        assert fetch_offset(wire, topic, topic) == (UNSTABLE_OFFSET_COMMIT, -1000)
         assert fetch_offset(wire, topic, topic, is_stable=False) == (NONE, before)
         deletion = wire.ask(admin.DeleteGroupsRequest(version=2, groups_names=[topic]))
         assert deletion.results[0].error_code == NON_EMPTY_GROUP

@@ -45,7 +45,7 @@ extension RequestHandlers {
             row.partitions = topic.rows.map { partition in
                 var cell = OffsetFetchResponse.OffsetFetchResponsePartition()
                 cell.partitionIndex = partition.partition
-                cell.committedOffset = partition.committed?.offset.rawValue ?? -1
+                cell.committedOffset = Self.offset(of: partition)
                 cell.committedLeaderEpoch = partition.committed?.leaderEpoch ?? -1
                 cell.metadata = partition.committed?.metadata ?? ""
                 // Version 1 has no error field for the whole response.
@@ -76,7 +76,7 @@ extension RequestHandlers {
             row.partitions = topic.rows.map { partition in
                 var cell = OffsetFetchResponse.OffsetFetchResponsePartitions()
                 cell.partitionIndex = partition.partition
-                cell.committedOffset = partition.committed?.offset.rawValue ?? -1
+                cell.committedOffset = Self.offset(of: partition)
                 cell.committedLeaderEpoch = partition.committed?.leaderEpoch ?? -1
                 cell.metadata = partition.committed?.metadata ?? ""
                 if partition.isUnstable { cell.errorCode = .unstableOffsetCommit }
@@ -86,6 +86,14 @@ extension RequestHandlers {
             return row
         }
         return response
+    }
+
+    /// The offset of a response's row.
+    ///
+    /// Other clients ignore the offset beside UNSTABLE_OFFSET_COMMIT, but librdkafka keeps it if its
+    /// assignment has changed meanwhile. It would then reset its position on -1, and asks again on -1000.
+    private static func offset(of row: OffsetFetch.Row) -> Int64 {
+        row.isUnstable ? -1000 : row.committed?.offset.rawValue ?? -1
     }
 
     /// The committed offsets of a group, as far as the client may see them.
