@@ -65,7 +65,8 @@ struct LostFilesTests {
             // The new directory is not the broker's, so the broker must not write to it even when
             // it stops.
             await broker.close()
-            #expect(try FileManager.default.contentsOfDirectory(atPath: root + "/data") == [])
+            let written = try FileManager.default.contentsOfDirectory(atPath: root + "/data")
+            #expect(written == [])
         }
     }
 
