@@ -521,7 +521,8 @@ let package = Package(
             "Protocols/LogServiceTests",
             [
                 "BrokerSupport", "LogService", "LogAPI", "BrokerRuntime", "GroupCore",
-                "ClusterCore", "AccessCore", "SimulatedDisk", "Disk", "Compression", "Records",
+                "Coordinators", "Participation", "TransactionCore", "ClusterCore", "AccessCore",
+                "SimulatedDisk", "Disk", "Compression", "Records",
                 "Faults", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf, logging,
             ]),
         tests(

@@ -3,14 +3,17 @@
 import AccessCore
 import BrokerRuntime
 import ClusterCore
+import Coordinators
 import Faults
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import GroupCore
 import LogAPI
+import Participation
 import Records
 import SwiftProtobuf
 import Testing
+import TransactionCore
 
 @testable import LogService
 
@@ -267,6 +270,7 @@ struct RightsTests {
         try await BrokerFixture.run { fixture in
             let broker = fixture.broker
             try await Self.commit(at: broker)
+            try await Self.initializeProducer(at: broker)
             let services = LogServices.make(
                 broker: broker, settings: LogServiceSettings(), servers: fixture.servers,
                 gossip: AbsentGossip(name: "node-1", cluster: "cordwood"))
@@ -303,6 +307,17 @@ struct RightsTests {
                 services.drain.begin()
             }
         }
+    }
+
+    /// Makes a transactional id.
+    private static func initializeProducer(at broker: Broker) async throws {
+        let id = try #require(TransactionalID(transactionalID))
+        let reply = await withCheckedContinuation { continuation in
+            TransactionCoordinator(beside: broker.groups).perform(
+                .initialize(id, timeout: 60_000, stated: nil)
+            ) { continuation.resume(returning: $0) }
+        }
+        #expect(reply.error == nil)
     }
 
     /// Makes a group with a committed offset.

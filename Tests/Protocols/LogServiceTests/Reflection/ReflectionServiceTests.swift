@@ -93,7 +93,7 @@ struct ReflectionServiceTests {
                 #expect(!service.method.isEmpty)
             }
         }
-        #expect(DescriptorSet.files().flatMap(\.service).count == 12)
+        #expect(DescriptorSet.files().flatMap(\.service).count == 13)
     }
 
     @Test("v1 and v1alpha have the same messages, so that one handler can serve both")
