@@ -309,3 +309,7 @@ def test_transactions_need_their_feature_level_and_keep_their_limits(make_server
         assert Transactor(wire, "third").initialize() == POLICY_VIOLATION
         Transactor.started(wire, "first")
     eventually(lambda: "kafka.transactions.ids" in server.log(), SECONDS, "the line in the log")
+    # librdkafka retries this refusal, so only the server's log tells the reason.
+    with Wire(server, client="fourth") as wire:
+        assert find_coordinator(wire, "x" * 1026).error_code == INVALID_REQUEST
+    eventually(lambda: "1024 bytes, not 1026" in server.log(), SECONDS, "the limit in the log")

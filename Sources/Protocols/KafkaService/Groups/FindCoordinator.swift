@@ -54,11 +54,12 @@ extension RequestHandlers {
             note(Refusal(row.errorCode, row.errorMessage ?? ""), of: key, context)
             return row
         }
-        do throws(Fault) {
+        do throws(Refusal) {
+            let isGroup = type == Self.groupKey
             let server =
-                type == Self.groupKey
-                ? try context.scope.coordinator(of: key, for: .describe)
-                : try context.scope.transaction(key, for: .describe).coordinator
+                isGroup
+                ? try coordinator(ofGroup: key, context)
+                : try transaction(key, for: .describe, context).coordinator
             let coordinator = server.map { Int32(clamping: $0) }
             if let endpoint = endpoints.first(where: { $0.id == coordinator }) {
                 row.nodeId = endpoint.id
@@ -67,21 +68,30 @@ extension RequestHandlers {
             } else {
                 row.errorCode = .coordinatorNotAvailable
                 row.errorMessage =
-                    type == Self.groupKey
-                    ? "the group has no coordinator at the moment"
-                    : broker.featureLevel < ClusterState.transactionsLevel
-                        ? "transactions need feature level \(ClusterState.transactionsLevel): upgrade all servers"
-                        : "the transactional id has no coordinator at the moment"
+                    isGroup ? "the group has no coordinator at the moment" : absenceOfTransactions
             }
         } catch {
-            row.errorCode =
-                error.code != .accessDenied
-                ? .invalidRequest
-                : type == Self.groupKey
-                    ? .groupAuthorizationFailed : .transactionalIdAuthorizationFailed
-            row.errorMessage = error.message
+            (row.errorCode, row.errorMessage) = (error.code, error.message)
         }
         return row
+    }
+
+    private func coordinator(ofGroup id: String, _ context: RequestContext) throws(Refusal)
+        -> UInt32?
+    {
+        do throws(Fault) {
+            return try context.scope.coordinator(of: id, for: .describe)
+        } catch {
+            throw Refusal(.groupAuthorizationFailed, error.message)
+        }
+    }
+
+    /// The reason why a transactional id has no coordinator.
+    private var absenceOfTransactions: String {
+        let level = ClusterState.transactionsLevel
+        return broker.featureLevel < level
+            ? "transactions need feature level \(level): upgrade all servers"
+            : "the transactional id has no coordinator at the moment"
     }
 }
 
