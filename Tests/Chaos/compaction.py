@@ -51,10 +51,16 @@ class KeyWriter(Client):
         while not self.stopped.wait(self.pace):
             partition = self.chance.randrange(self.partitions)
             for _ in range(self.chance.randint(1, 6)):
-                write = self.draw(self.doomed[partition])
-                self.histories[partition].send(write)
-                self.sent += 1
-                yield partition, write
+                yield self.send(partition, self.draw(self.doomed[partition]))
+        # Compaction keeps a partition's last record, so that must be no tombstone.
+        for partition in range(self.partitions):
+            name = f"{self.name}-{self.sent}".encode()
+            yield self.send(partition, Write(name, name, name))
+
+    def send(self, partition, write):
+        self.histories[partition].send(write)
+        self.sent += 1
+        return partition, write
 
     def draw(self, doomed):
         name, share = f"{self.name}-{self.sent}".encode(), self.chance.random()

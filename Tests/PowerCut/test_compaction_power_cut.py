@@ -166,6 +166,10 @@ def test_a_power_cut_leaves_the_table_of_a_prefix_of_the_log(disk, make_server, 
         del written[end:]
         check(client, written)
     print(f"left by the cuts: {dict(traces)}")
+    # Compaction keeps a partition's last record, so that must be no tombstone.
+    written.append((b"last", b"value"))
+    last = records.Record(key=b"last", value=b"value")
+    client.log.Produce(logs.ProduceRequest(partition=place(TOPIC), records=[last]), timeout=SECONDS)
     live = sorted(live_offsets(enumerate(written)))
     eventually(lambda: [offset for offset, _ in read(client)] == live, SECONDS,
                "that only the last values are left")
