@@ -195,6 +195,14 @@ class FaultyDisk(Disk):
             control.sendall(order)
             assert control.recv(1) == answer
 
+    def evict(self):
+        """Drops the cache below the device, which until then serves even the writes that failed."""
+        descriptor = os.open(self.directory / "fuse" / "device", os.O_RDONLY)
+        try:
+            os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+        finally:
+            os.close(descriptor)
+
     def heal(self):
         self.trigger.unlink(missing_ok=True)
         with contextlib.suppress(OSError):

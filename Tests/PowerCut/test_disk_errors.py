@@ -83,6 +83,25 @@ def test_ext4_forgets_a_failed_sync(faulty_disk, repair, is_kept):
     assert (path.read_bytes() == content) == is_kept
 
 
+def test_the_device_serves_a_failed_write_until_it_is_evicted(faulty_disk):
+    """Proves the other premise: reading bytes from the device does not show that it has them."""
+    path = faulty_disk.path / "file"
+    with open(path, "wb", buffering=0) as file:
+        file.write(b"a" * 4096)
+        os.fsync(file.fileno())
+        faulty_disk.fail()
+        os.pwrite(file.fileno(), b"b" * 4096, 0)
+        with pytest.raises(OSError):
+            os.fsync(file.fileno())
+    faulty_disk.heal()
+    faulty_disk.remount()
+    if path.read_bytes() != b"b" * 4096:
+        pytest.skip("this kernel does not cache failed writes below the device")
+    faulty_disk.evict()
+    faulty_disk.remount()
+    assert path.read_bytes() == b"a" * 4096
+
+
 @pytest.mark.parametrize("is_same_page_cache", [False, True], ids=["power-cut", "process-end"])
 def test_the_first_failed_sync_is_the_last(faulty_disk, make_server, chance, is_same_page_cache):
     """After a failed sync the partition acknowledges nothing, even when the device works again.
@@ -115,6 +134,7 @@ def test_the_first_failed_sync_is_the_last(faulty_disk, make_server, chance, is_
         offsets = [client.produce(TOPIC, [last], number).base_offset for _, number in PLACES]
         faulty_disk.cut()
         server.kill()
+        faulty_disk.evict()
         faulty_disk.remount()
         server.start()
         client = Client(server.channel())

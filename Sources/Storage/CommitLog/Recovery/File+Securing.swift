@@ -20,23 +20,33 @@ struct WrittenRange {
         let rest = (position + UInt64(length) + Self.sectorSize - 1) % Self.sectorSize + 1
         endsInZeros = bytes.suffix(Int(rest)).allSatisfy { $0 == 0 }
     }
+
+    func matches(_ bytes: [UInt8]?) -> Bool {
+        bytes?.count == length && bytes?[...].checksum == checksum
+    }
 }
 
 // A sync that failed before this start may have left pages that are marked clean but never reached the
 // disk. Another sync would not write them (Rebello et al., "Can Applications Recover from fsync
 // Failures?", ATC '20). Writing the same bytes in place does not help either: ext4 leaves the extents of
-// such a page marked as unwritten, so they read as zeros after a power failure.
+// such a page marked as unwritten, so they read as zeros after a power failure. Nor does reading them from
+// the device suffice: a virtual disk may serve a failed write from its host's cache until that is evicted.
 extension File {
-    /// Syncs the file, and returns whether the disk then has these ranges, the last of which ends its data.
+    /// Writes these ranges again, syncs the file, and returns whether the disk then has them. The last range
+    /// ends the file's data.
     ///
     /// If not, or if that cannot be found out, only ``renew(upTo:in:on:amending:)`` helps.
     func secure(_ ranges: [WrittenRange]) -> Bool {
         // Later appends go to that sector, so it has to be known as sound.
-        guard ranges.last?.endsInZeros != true, (try? sync()) != nil else { return false }
-        return ranges.allSatisfy { range in
-            let found = bytesOnDisk(at: range.position, count: range.length)
-            return found?.count == range.length && found?[...].checksum == range.checksum
-        }
+        guard ranges.last?.endsInZeros != true, ranges.allSatisfy(rewrite), (try? sync()) != nil
+        else { return false }
+        return ranges.allSatisfy { $0.matches(bytesOnDisk(at: $0.position, count: $0.length)) }
+    }
+
+    private func rewrite(_ range: WrittenRange) -> Bool {
+        let bytes = try? bytes(at: range.position, count: range.length)
+        guard let bytes, range.matches(bytes) else { return false }
+        return (try? write(bytes, at: range.position)) != nil
     }
 
     /// Replaces a store with a synced copy of its first bytes, which gets new blocks.

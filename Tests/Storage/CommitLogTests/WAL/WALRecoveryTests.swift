@@ -209,4 +209,29 @@ struct WALRecoveryTests {
         #expect(!file.secure([WrittenRange(bytes, at: 0)]))
         #expect(file.secure([WrittenRange(bytes.dropLast(), at: 0)]))
     }
+
+    @Test("does not take a failed write that the device serves from a cache as durable")
+    func cachedWritesProveNothing() throws {
+        final class CachingDevice: ForwardingFile {
+            let base: any File
+
+            init(base: any File) { self.base = base }
+
+            func bytesOnDisk(at position: UInt64, count: Int) -> [UInt8]? {
+                try? base.bytes(at: position, count: count)
+            }
+        }
+        let disk = SimulatedFileSystem()
+        let file = CachingDevice(base: try disk.open("/store", .create))
+        try file.write([UInt8](repeating: 0, count: 1024), at: 0)
+        try file.sync()
+        try disk.syncDirectory("/")
+        let bytes = [UInt8](repeating: 1, count: 1024)
+        try file.write(bytes, at: 0)
+        disk.faults.sync = .onCall(1)
+        #expect(throws: FileError.self) { try file.sync() }
+        #expect(file.secure([WrittenRange(bytes, at: 0)]))
+        disk.crash()
+        #expect(try disk.open("/store", .read).bytes(at: 0, count: 1024) == bytes)
+    }
 }
