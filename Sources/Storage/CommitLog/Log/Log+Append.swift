@@ -298,6 +298,26 @@ extension Log {
         directoryIsUnsynced = true
     }
 
+    /// Gives the active segment its head, if a crash during the roll has left only the header.
+    ///
+    /// Once the segment is the first one, only its head may know the term of the entry before it, without
+    /// which a follower cannot continue from the log's start.
+    func restoreHead() throws(LogError) {
+        guard state == .open, settings.commitRule == .byCaller, active.isEmpty, regions.isEmpty,
+            termHistory.lastTerm > .zero
+        else { return }
+        let head = headFrame(salt: active.header.salt)
+        do throws(FileError) {
+            try active.store.write(head, at: active.size)
+            try active.store.sync()
+            active.size += UInt64(head.count)
+        } catch {
+            guard error.reason == .noSpace else { throw .file(error) }
+            // The log has to open on a full disk.
+            try onDisk { () throws(FileError) in try active.store.truncate(to: active.size) }
+        }
+    }
+
     /// The first frame of a new segment, with the term history; empty unless this is a replica's log.
     private func headFrame(salt: UInt64) -> [UInt8] {
         guard settings.commitRule == .byCaller else { return [] }

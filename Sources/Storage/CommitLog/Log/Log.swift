@@ -205,6 +205,7 @@ public final class Log {
         ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
         if state == .open { dropBelowHoles() }
+        try restoreHead()
         try beginCommitted(committedHint)
         settleTransactions()
         // Finish a move of the log start offset that a crash interrupted.

@@ -54,6 +54,29 @@ struct TermHistoryTests {
         termHistory.checkInvariants(nextIndex: LogIndex(count * 2 + 2), nextOffset: .zero)
     }
 
+    @Test("gives the term before a segment whose head a crash has torn", arguments: [0, 10, 70])
+    func tornHead(bytesLeft: Int) throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(3, 0..<5)
+        try harness.log.sync()
+        let last = harness.log.lastIndex
+        try harness.log.roll(now: now)
+        try harness.log.active.store.truncate(to: UInt64(StoreHeader.size + bytesLeft))
+        harness.disk.crashKeepingCache()
+
+        let second = try harness.reopened()
+        try second.lead(4, 5..<10)
+        try second.log.sync()
+        second.log.commit(upTo: second.log.lastIndex)
+        try second.log.deleteRecords(before: Offset(6))
+        try second.log.sync()
+        try #require(second.log.takeRemoval()).run().get()
+        harness.disk.crash()
+        let reader = try harness.reopened(seed: 3).log.entryReader()
+        #expect(reader.firstIndex == last.next)
+        #expect(try reader.term(at: last) == Term(3))
+    }
+
     @Test("survives retention, without its file")
     func retention() throws {
         let harness = try ReplicaHarness { $0.segmentSizeMax = 600 }
