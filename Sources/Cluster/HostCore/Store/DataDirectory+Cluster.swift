@@ -11,7 +11,22 @@ extension DataDirectory {
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
 
+    /// Whether the path leads to no store or to another one; a successor still finds its predecessor.
+    private var isReplaced: Bool {
+        // A mark that cannot be read says nothing about the directory.
+        do throws(Fault) {
+            let found = try file(StoreMark.fileName).read(as: StoreMark.init)?.id
+            return found != storeID && found?.successor != storeID
+        } catch {
+            return false
+        }
+    }
+
+    /// Replaces a file, unless another directory has taken this one's path.
     func write(_ lines: [String], to name: String) throws(Fault) {
+        guard !isReplaced else {
+            throw Fault(.storageFailed, "\(path) is no longer the directory of this server")
+        }
         do throws(FileError) {
             try file(name).write(lines)
         } catch {

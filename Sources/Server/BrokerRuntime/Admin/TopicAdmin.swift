@@ -12,7 +12,6 @@ internal import PartitionRuntime
 public struct TopicAdmin: Sendable {
     let control: ControlPlane
     let catalog: Catalog
-    let disk: DiskContext
 
     /// Throws if a topic with this name exists.
     ///
@@ -117,8 +116,6 @@ public struct TopicAdmin: Sendable {
     ///
     /// - Parameter id: The id that the topic must have; `nil` for any.
     public func deleteTopic(_ name: String, id: TopicID? = nil) async throws(Fault) {
-        // The control plane learns of the loss later, and would write into another directory.
-        if let loss = disk.loss { throw loss }
         try await control.request { $0.topics.delete(name, id: id, then: $1) }
         await control.awaitEffect()
     }

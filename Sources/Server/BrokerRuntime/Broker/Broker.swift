@@ -170,7 +170,7 @@ public final class Broker: Sendable {
         reporter = ServerReporter(
             settings, queries: queries, access: access, clients: clients, gossip: gossip,
             members: members)
-        topicAdmin = TopicAdmin(control: control, catalog: catalog, disk: replicas.disk)
+        topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(
             control: control, access: access, reporter: reporter, logger: logger)
         clusterAdmin = ClusterAdmin(
