@@ -111,6 +111,9 @@ extension GroupHistory {
         }
         let fails = period == .troubled && chance(settings.appendFailureRate)
         let fate: GroupHistoryLog.Fate = !fails ? .durable : chance(50) ? .lost : .written
+        for case .group(let group, nil) in records where fate != .lost {
+            models[Self.number(group)].unsettledRemoval = token
+        }
         let last = log.underWay.last?.endsAt ?? now
         let endsAt = max(last, now + Int64(draw(0...settings.appendDelayMax)))
         note("append", "\(token.rawValue)", "\(records.count) records, \(fate)")
@@ -141,7 +144,11 @@ extension GroupHistory {
         for record in append.records {
             switch record {
             case .group(let group, let metadata):
-                models[Self.number(group)].durableGeneration = metadata?.generation ?? 0
+                let number = Self.number(group)
+                models[number].durableGeneration = metadata?.generation ?? 0
+                if let removal = models[number].unsettledRemoval, removal <= append.token {
+                    models[number].unsettledRemoval = nil
+                }
             case .offset(let group, let partition, _):
                 models[Self.number(group)].partitions[Int(partition.partition)]
                     .settle(append.token)
@@ -211,7 +218,10 @@ extension GroupHistory {
     /// Checks the recovered state: acknowledged records must exist, unacknowledged ones may.
     private mutating func checkRecovered(_ group: Int) throws(Violation) {
         let overview = coordinator?.core.overview(of: Self.name(group))
-        if overview == nil { models[group].forget() }
+        // Commits after a removal with an unknown outcome create the group again, without a generation.
+        let isRemoved = models[group].unsettledRemoval != nil && overview?.generation == 0
+        if overview == nil || isRemoved { models[group].forget() }
+        models[group].unsettledRemoval = nil
         if let overview, overview.generation < models[group].syncedGeneration {
             throw Violation(
                 "\(Self.name(group)) starts with generation \(overview.generation) after "

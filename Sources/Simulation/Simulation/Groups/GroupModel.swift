@@ -47,6 +47,8 @@ struct GroupModel: Sendable {
     /// The member ids with which static members last received assignments.
     var instances: [String: String] = [:]
     var partitions: [Partition]
+    /// The last append that may have removed the group, until a later state of the group is durable.
+    var unsettledRemoval: AppendToken?
     /// The time at which the coordinator last heard from each member, by member id.
     var heardOf: [String: (time: Int64, sessionTimeout: Int64)] = [:]
 
