@@ -208,13 +208,15 @@ public final class Log {
         try restoreHead()
         try beginCommitted(committedHint)
         settleTransactions()
-        // Finish a move of the log start offset that a crash interrupted.
-        if state == .open {
-            collectRemovable()
-            if !removable.isEmpty { checkpointIsDue = true }
-        }
+        if state == .open { resumeRemoval() }
         try settle()
         checkInvariants()
+    }
+
+    /// Finishes a move of the log start offset that a crash interrupted.
+    private func resumeRemoval() {
+        collectRemovable()
+        if !removable.isEmpty { checkpointIsDue = true }
     }
 
     /// Sets the high watermark over the recovered records, syncing them first where the commit rule

@@ -32,10 +32,11 @@ struct WrittenRange {
 // such a page marked as unwritten, so they read as zeros after a power failure. Nor does reading them from
 // the device suffice: a virtual disk may serve a failed write from its host's cache until that is evicted.
 extension File {
-    /// Writes these ranges again, syncs the file, and returns whether the disk then has them. The last range
-    /// ends the file's data.
+    /// Writes these ranges again, syncs the file, and returns whether the disk then has them.
     ///
     /// If not, or if that cannot be found out, only ``renew(upTo:in:on:amending:)`` helps.
+    ///
+    /// - Parameter ranges: The last one ends the file's data.
     func secure(_ ranges: [WrittenRange]) -> Bool {
         // Later appends go to that sector, so it has to be known as sound.
         guard ranges.last?.endsInZeros != true, ranges.allSatisfy(rewrite), (try? sync()) != nil
