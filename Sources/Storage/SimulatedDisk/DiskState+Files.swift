@@ -76,11 +76,7 @@ extension DiskState {
             code = ErrorNumber.inputOutput
         }
         if code != nil {
-            let written = Int.random(in: 0...bytes.count, using: &generator)
-            // Linux tears no write inside a page. Other writes are torn at any byte all the same, but
-            // a store's header is replaced in place and has no second copy.
-            let isHeader = position == 0 && bytes.count < min(Inode.sector, inode.content.count)
-            bytes.removeSubrange((isHeader && written < bytes.count ? 0 : written)...)
+            bytes.removeSubrange(Int.random(in: 0...bytes.count, using: &generator)...)
         }
         if code == nil, strikes(.room, file.path) {
             throw error(.write, file.path, ErrorNumber.noSpace)

@@ -119,7 +119,7 @@ extension Inode {
 // MARK: - Power failure
 
 extension Inode {
-    static let sector = 512
+    private static let sector = 512
 
     /// The content after a power failure: a random state between synced and written, sector by
     /// sector.

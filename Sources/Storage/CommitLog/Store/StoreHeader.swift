@@ -133,7 +133,10 @@ public struct StoreHeader: Sendable, Equatable {
         guard version <= Self.cleanedVersionValue else {
             throw isSound ? .unsupportedVersion(version) : .checksum
         }
-        guard isSound else { throw .checksum }
+        let stored: UInt64 = unsafe bytes.bigEndian(at: 80)
+        let number =
+            unsafe isSound ? stored : Self.generation(beforeTearing: Array(bytes[..<Self.size]))
+        guard let number, isSound || version == Self.versionValue else { throw .checksum }
         self.group = unsafe bytes.bigEndian(at: 16)
         salt = unsafe bytes.bigEndian(at: 24)
         baseOffset = unsafe Offset(bytes.bigEndian(at: 32, as: Int64.self))
@@ -142,7 +145,6 @@ public struct StoreHeader: Sendable, Equatable {
         let offset = unsafe Offset(bytes.bigEndian(at: 48, as: Int64.self))
         let size: UInt64 = unsafe bytes.bigEndian(at: 56)
         let time = unsafe Timestamp(rawValue: bytes.bigEndian(at: 64))
-        let number: UInt64 = unsafe bytes.bigEndian(at: 80)
         if version == Self.cleanedVersionValue {
             guard offset > baseOffset, offset.isPossible, number > baseIndex.rawValue,
                 LogIndex(number) <= .max, size > UInt64(Self.size)
@@ -158,6 +160,25 @@ public struct StoreHeader: Sendable, Equatable {
         guard group == nil || group == self.group else { throw .foreign }
         guard baseOffset.isPossible, baseIndex > .zero, baseIndex <= .max else {
             throw .implausible
+        }
+    }
+
+    /// The generation of a header whose raise by one was written only in part; `nil` for other bytes.
+    ///
+    /// That generation still holds, since nothing follows a raise before it is synced.
+    private static func generation(beforeTearing bytes: [UInt8]) -> UInt64? {
+        func ending(_ generation: UInt64) -> ArraySlice<UInt8> {
+            var header = Array(bytes[..<80])
+            header.appendBigEndian(generation)
+            header.appendBigEndian(UInt32(0))
+            header.appendBigEndian(CRC32C.checksum(header))
+            return header[80...]
+        }
+        let stored = bytes[80..<88].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        // With a carry, the raise may have reached only one of the higher bytes.
+        return (0..<8).map { stored &- (1 << (8 * $0)) }.first { old in
+            let (before, after) = (ending(old), ending(old &+ 1))
+            return (81..<size).contains { after[..<$0] + before[$0...] == bytes[80...] }
         }
     }
 

@@ -210,6 +210,25 @@ struct WALRecoveryTests {
         #expect(file.secure([WrittenRange(bytes.dropLast(), at: 0)]))
     }
 
+    @Test("reads a header whose raise was torn", arguments: [0, 7, 0xff, 0x1_ffff] as [UInt64])
+    func tornGeneration(old: UInt64) throws {
+        var before = StoreHeader(
+            group: 1, salt: 2, baseOffset: .zero, baseIndex: LogIndex(1), previous: nil,
+            created: .none)
+        before.generation = old
+        var after = before
+        after.generation += 1
+        for written in 0...StoreHeader.size {
+            var bytes = Array(after.encoded[..<written] + before.encoded[written...])
+            let expected = bytes == after.encoded ? after : before
+            #expect(try StoreHeader(checking: bytes, group: 1) == expected)
+            bytes[30] ^= 1
+            #expect(throws: StoreHeader.Flaw.checksum) {
+                try StoreHeader(checking: bytes, group: 1)
+            }
+        }
+    }
+
     @Test("does not take a failed write that the device serves from a cache as durable")
     func cachedWritesProveNothing() throws {
         final class CachingDevice: ForwardingFile {
