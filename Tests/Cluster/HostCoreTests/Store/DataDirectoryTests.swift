@@ -176,4 +176,17 @@ struct DataDirectoryTests {
         disk.crash()
         #expect(try open().partitions().known == [folders[1]])
     }
+
+    @Test("writes nothing where its store is gone or another one is", arguments: [false, true])
+    func replaced(byStore: Bool) throws {
+        let disk = SimulatedFileSystem()
+        let directory = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 10))
+        try DeletionCount().write(in: directory)
+        for name in ["store.id", "deletions"] { try disk.remove("/own/" + name) }
+        if byStore { _ = try DataDirectory("/own", on: disk, newID: StoreID(rawValue: 77)) }
+        let names = try disk.list("/own")
+        #expect(throws: Fault.self) { try DeletionCount().write(in: directory) }
+        #expect(throws: Fault.self) { try directory.write(featureLevel: 4) }
+        #expect(try disk.list("/own") == names)
+    }
 }
