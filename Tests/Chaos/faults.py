@@ -200,6 +200,12 @@ def full(cluster, fault):
                 break
     time.sleep(fault.seconds)
     filling.unlink()
+    # Otherwise a power cut may bring the file back, and the disk stays full.
+    folder = os.open(disk, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
 
 
 def slow(cluster, fault):
