@@ -68,6 +68,8 @@ public struct Settings: Sendable, Equatable {
     public var telemetry = TelemetrySettings()
     /// How long a stop may take.
     public var shutdownGrace = Duration.seconds(10)
+    /// How long a server that is asked to stop waits for the controller's grant; 0 for no wait.
+    public var shutdownWait = Duration.zero
 
     /// The defaults of `cordwood serve`.
     public init() {}
@@ -125,6 +127,9 @@ public struct GossipSettings: Sendable, Equatable {
     public var advertise = ""
     /// Servers that the node contacts to join the cluster.
     public var seeds: [ListenAddress] = []
+    /// A name, as `HOST` or `HOST:PORT`, whose addresses must all answer before a cluster is founded;
+    /// empty for none.
+    public var discover = ""
     /// Selects the intervals and timeouts.
     public var profile = Profile.lan
     /// The path of a file with keys; empty for none.

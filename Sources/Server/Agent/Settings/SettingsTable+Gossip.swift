@@ -79,6 +79,15 @@ extension SettingsTable {
             takesList: true,
             render: { $0.map(\.description).joined(separator: ", ") },
             parse: GossipAddress.list),
+        .text(
+            "gossip.discover", \.gossip.discover, range: "host or host:port, or nothing",
+            about: """
+                A DNS name with the addresses of all servers, such as a headless Service of \
+                Kubernetes; port 8401 where none is named. With cluster.expect, every address must \
+                answer before a cluster is founded, so seeds that have all lost their data join the \
+                remaining servers.
+                """,
+            isValid: { $0.isEmpty || !$0.contains(",") && GossipAddress.list($0)?.count == 1 }),
         .choice(
             "gossip.profile", \.gossip.profile,
             about: """

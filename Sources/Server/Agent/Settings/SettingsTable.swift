@@ -256,7 +256,14 @@ enum SettingsTable {
                 How long a stop may take. Streams are ended at once and calls may finish; what \
                 is left after four fifths of the time is cut, and the rest is for closing the logs.
                 """
-        ).reloaded
+        ).reloaded,
+        .duration(
+            "shutdown.wait", \.shutdownWait, in: .zero...(.seconds(86_400)),
+            about: """
+                How long a server keeps serving after SIGTERM while its stop would leave a partition or \
+                the metadata without an in-sync majority. shutdown.grace begins afterwards. A second \
+                signal ends the wait. With 0 the server stops at once.
+                """),
     ]
 
     /// Turns the separators of a list into commas, where its entries may contain spaces.
