@@ -53,7 +53,8 @@ struct KeyringFile: Sendable {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw failure("cannot be inspected") }
         guard status.st_mode & S_IFMT == S_IFREG else { throw refusal("is no regular file") }
-        guard status.st_mode & 0o077 == 0 else {
+        // Group access is allowed: Kubernetes adds it to every file of a volume with `fsGroup`.
+        guard status.st_mode & 0o007 == 0 else {
             let mode = String(status.st_mode & 0o777, radix: 8)
             throw refusal("may be used by others (mode 0\(mode)); run 'chmod 600' on it")
         }

@@ -76,7 +76,17 @@ func withFolder<Value>(_ body: (String) async throws -> Value) async throws -> V
         }
     }
 
-    @Test("a file that others may use is refused", arguments: [0o640, 0o604, 0o644, 0o660])
+    @Test("a file with group access is read", arguments: [0o640, 0o660])
+    func groupAccess(mode: Int) async throws {
+        try await withFolder { folder in
+            let file = KeyringFile(path: folder + "/keyring.json")
+            try put("[\"\(someKey.base64)\"]", at: file.path, mode: mode)
+            let keys = try file.read()
+            #expect(keys == [someKey])
+        }
+    }
+
+    @Test("a file that others may use is refused", arguments: [0o604, 0o644, 0o662])
     func permissions(mode: Int) async throws {
         try await withFolder { folder in
             let file = KeyringFile(path: folder + "/keyring.json")
