@@ -38,6 +38,16 @@ public struct Founding: Sendable, Equatable {
         }
     }
 
+    /// The state of the addresses behind `gossip.discover`, any of which may have a cluster.
+    public enum Discovery: Sendable, Equatable {
+        /// Every address has answered, or no name is set.
+        case complete
+        /// The name has no address.
+        case unresolved(name: String)
+        /// These addresses of the name have not answered.
+        case unanswered(name: String, addresses: [String])
+    }
+
     /// The next action of the server.
     public enum Step: Sendable, Equatable {
         /// Write down that this server joins only the cluster of this store.
@@ -77,7 +87,22 @@ public struct Founding: Sendable, Equatable {
     }
 
     /// Decides the next step by the other servers that gossip shows.
-    public func step(_ others: [Sighting]) -> Step {
+    ///
+    /// Founding and promising cannot be taken back, so both wait until discovery is complete.
+    public func step(_ others: [Sighting], discovery: Discovery = .complete) -> Step {
+        let step = stepAmongSeeds(others)
+        switch (step, discovery) {
+        case (.join, _), (.wait, _), (_, .complete): return step
+        case (_, .unresolved(let name)):
+            return .wait("\(name) (gossip.discover) to resolve, before a cluster is founded")
+        case (_, .unanswered(let name, let addresses)):
+            return .wait(
+                "all servers at \(name) (gossip.discover), which may have a cluster already: "
+                    + "no answer from \(addresses.joined(separator: ", "))")
+        }
+    }
+
+    private func stepAmongSeeds(_ others: [Sighting]) -> Step {
         let memberships = others.compactMap(\.membership)
         if let promise {
             let clusters = Self.clusters(

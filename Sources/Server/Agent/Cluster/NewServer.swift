@@ -49,7 +49,7 @@ struct NewServer {
             // The only seed needs no promises, and so must ask who else answers to its name.
             let isOnlySeed = founding.place == 0 && founding.seeds.count == 1
             let known = isOnlySeed ? await gossip.meet(seeds) : members.directory.members
-            switch step(of: founding, among: known) {
+            switch try await step(of: founding, among: known) {
             case .found: return nil
             case .promise(let first):
                 try await BlockingWork.run { () throws(Fault) in try store.promise(toJoin: first) }
@@ -77,7 +77,11 @@ struct NewServer {
         SeedList(seeds: settings.gossip.seeds, count: settings.expectedServers)
     }
 
-    private func step(of founding: Founding, among known: [ClusterMember]) -> Founding.Step {
+    private var discovery: ServerDiscovery? { ServerDiscovery(settings.gossip, gossip: gossip) }
+
+    private func step(
+        of founding: Founding, among known: [ClusterMember]
+    ) async throws(Fault) -> Founding.Step {
         let others = known.filter {
             $0.cluster == settings.clusterName && $0.name != gossip.name
         }.map(Founding.Sighting.init)
@@ -89,7 +93,8 @@ struct NewServer {
                 )
                 : .join(clusters)
         }
-        return founding.step(others)
+        guard let discovery else { return founding.step(others) }
+        return founding.step(others, discovery: try await discovery.survey(among: known))
     }
 
     /// Tells the other members about this one.
@@ -99,15 +104,16 @@ struct NewServer {
         _ = try await gossip.publish(tags)
     }
 
-    /// Contacts the seeds again while servers are missing.
+    /// Contacts the seeds and the discovered addresses again while servers are missing.
     ///
     /// Gossip itself stops once another member is in view, so that servers that start at the same
     /// time could see each other in pairs only.
     private func contactSeeds() -> Task<Void, Never> {
         // Unstructured: a seed that is down takes longer to fail than a step.
-        Task { [seeds, gossip, members, name = settings.clusterName] in
+        Task { [seeds, gossip, members, discovery, name = settings.clusterName] in
             // Seeds do not say that they have started. The sleep fails when the task is cancelled.
             while (try? await Task.sleep(for: Self.pause * 2)) != nil {
+                await discovery?.contactOthers(than: members.directory.members)
                 let known = members.directory.members.count {
                     $0.status == .alive && $0.cluster == name && $0.name != gossip.name
                 }

@@ -49,6 +49,7 @@ struct GossipPlan: Sendable {
             serf.advertise = MachineAddress.chosen(isIPv6: bind.host == "::")
         }
         serf.seeds = gossip.seeds.map(\.description)
+        if let name = GossipAddress.parse(gossip.discover) { serf.seeds.append(name.description) }
         if !gossip.keysFile.isEmpty {
             serf.keys = try GossipKeys.read(gossip.keysFile, of: "gossip.keys.file")
         }

@@ -38,6 +38,23 @@ struct FoundingTests {
         #expect(servers[0].step([member(of: 2, store: 2)]) == .join([Self.store(2)]))
     }
 
+    @Test(
+        "incomplete discovery delays founding and promising, but not joining",
+        arguments: [
+            Founding.Discovery.unresolved(name: "all"), .unanswered(name: "all", addresses: ["d"]),
+        ])
+    func discovery(_ discovery: Founding.Discovery) {
+        let first = server(0, store: 1)
+        let ready = [seen(server(1, store: 2, promise: 1)), seen(server(2, store: 3, promise: 1))]
+        let steps = [
+            first.step(ready, discovery: discovery),
+            server(1, store: 2).step([seen(first)], discovery: discovery),
+        ]
+        #expect(steps.allSatisfy { reason($0)?.contains("all (gossip.discover)") == true })
+        let survivor = member(of: 9, store: 8)
+        #expect(first.step(ready + [survivor], discovery: discovery) == .join([Self.store(9)]))
+    }
+
     @Test("an unused cluster is given up only for one that exists or will be founded")
     func unusedCluster() {
         let (first, second) = (server(0, store: 1), server(1, store: 1))
