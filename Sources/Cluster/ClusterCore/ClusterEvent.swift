@@ -9,7 +9,7 @@ internal import Bytes
 ///  1  1  kind: 1 created, 2 configured, 3 deleted, 4 partitions added, 5 producer ids reserved,
 ///        16… a change of servers, 32… a change of topics, 48 the whole state, 49 the same with
 ///        rules and users, 50 the same with initial terms, 51 the same with throttles and
-///        numbers of voters, 64… a change of access
+///        numbers of voters, 52 the same with named listeners, 64… a change of access
 ///  2 16  topic id, for kinds 1 to 4
 /// 18  …  created: name, u32 partition count, settings
 ///        configured: settings

@@ -17,6 +17,7 @@ internal import Bytes
 ///  23  raise the feature level: u16 level
 ///  24  give up: list of u32 servers
 ///  25  set throttles: list of throttles, see Throttle
+///  26  start with named listeners: as 18, then a list of 1 to 8 pairs of texts: name, address
 /// ```
 public enum ServerChange: Sendable, Equatable {
     /// Founds the cluster, which gets the id of this store, with the store's server as number 1.
@@ -43,7 +44,7 @@ public enum ServerChange: Sendable, Equatable {
     /// Sets or removes some throttles and keeps the others; needs ``ClusterState/settingsLevel``.
     case setThrottles([Throttle])
 
-    static let kinds: ClosedRange<UInt8> = 16...25
+    static let kinds: ClosedRange<UInt8> = 16...26
 
     func append(to bytes: inout [UInt8]) {
         switch self {
@@ -57,9 +58,12 @@ public enum ServerChange: Sendable, Equatable {
             bytes.appendText(name)
             bytes.appendBigEndian(silent ?? 0)
         case .start(let server, let start):
-            bytes.append(18)
+            bytes.append(start.namedListeners.isEmpty ? 18 : 26)
             bytes.appendBigEndian(server)
             start.append(to: &bytes)
+            if !start.namedListeners.isEmpty {
+                bytes.appendList(start.namedListeners) { $0.append(to: &$1) }
+            }
         case .setMode(let server, let mode):
             bytes.append(19)
             bytes.appendBigEndian(server)
@@ -108,12 +112,19 @@ public enum ServerChange: Sendable, Equatable {
         case 23: self = .raiseFeatureLevel(to: try reader.integer())
         case 24: self = .giveUp(try reader.servers())
         case 25: self = .setThrottles(try reader.throttles())
+        case 26:
+            let server = try reader.integer(UInt32.self)
+            var start = try ServerStart(&reader)
+            start.namedListeners = try reader.namedListeners()
+            guard !start.namedListeners.isEmpty else { throw ByteReader.Malformed() }
+            self = .start(server, start)
         default: throw ByteReader.Malformed()
         }
     }
 }
 
 extension ServerStart {
+    /// Appends all fields but the named listeners, which only some kinds of events have.
     func append(to bytes: inout [UInt8]) {
         bytes.appendBigEndian(incarnation)
         bytes.appendBigEndian(mark)

@@ -15,6 +15,8 @@ public struct ServerSettingsReview: Sendable {
         var start: ServerStart?
         var settings: [TopicOverride]
 
+        var listenerNames: [String] { settings.compactMap { NamedListener.name(inKey: $0.name) } }
+
         func value(of name: String) -> String? { settings.first { $0.name == name }?.value }
     }
 
@@ -40,7 +42,39 @@ public struct ServerSettingsReview: Sendable {
             let groups = grouped { $0.start?[keyPath: path].lowercased() }
             return sharedAddresses(groups, name, key) + unreachableAddresses(groups, name, key)
         }
-        return addresses + missingRacks + differingSettings + lowRecordLimits
+        return addresses + namedListeners + missingRacks + differingSettings + lowRecordLimits
+    }
+
+    /// The problems of the named Kafka listeners that any server has in its settings.
+    private var namedListeners: [ClusterProblem] {
+        // A lone server tells clients its own address, registered or not.
+        guard survey.cluster.servers.count > 1 else { return [] }
+        let names = Set(servers.flatMap(\.listenerNames)).sorted()
+        return names.flatMap { name -> [ClusterProblem] in
+            let groups = grouped { server in
+                server.start.map { start in
+                    start.namedListeners.first { $0.name == name }?.address.lowercased() ?? ""
+                }
+            }
+            guard groups.contains(where: { !$0.value.isEmpty }) else { return [unregistered(name)] }
+            let (title, key) = ("Kafka (\(name))", NamedListener.keyPrefix + name)
+            return sharedAddresses(groups, title, key) + unreachableAddresses(groups, title, key)
+        }
+    }
+
+    private func unregistered(_ name: String) -> ClusterProblem {
+        let level = ClusterState.listenersLevel
+        let remedy =
+            survey.cluster.featureLevel < level
+            ? "Named listeners need feature level \(level). Upgrade all servers, and raise "
+                + "cluster.feature_level_max where it is set."
+            : "Set \(NamedListener.keyPrefix)\(name).advertise to an address that clients reach."
+        return ClusterProblem(
+            .unreachableAddress, isWarning: true,
+            "no server has registered the Kafka listener \(name): its clients see only the server "
+                + "that they connect to",
+            remedy: remedy,
+            servers: servers.filter { $0.listenerNames.contains(name) }.map(\.number))
     }
 
     private typealias Group = (value: String, servers: [UInt32])

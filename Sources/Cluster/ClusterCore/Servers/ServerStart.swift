@@ -12,6 +12,8 @@ public struct ServerStart: Sendable, Equatable {
     public var grpcAddress: String
     /// The address for Kafka clients, as `host:port`; empty without a listener.
     public var kafkaAddress: String
+    /// The named Kafka listeners; they need ``ClusterState/listenersLevel``.
+    public var namedListeners: [NamedListener] = []
     /// `node.rack`; empty if it is not set.
     public var rack: String
     /// The release that the server runs.

@@ -25,11 +25,12 @@ internal import Bytes
 ///       …  from kind 50 on: u64 term floor; for each topic, in the order above, u64 initial term
 ///       …  from kind 51 on: list of throttles; for each partition, in the order above, u8 its own
 ///          number of voters, or 0
+///       …  from kind 52 on: for each server with a start, in the order above, its list of named listeners
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...settingsKind
+    static let kinds = plainKind...listenersKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
@@ -37,9 +38,14 @@ extension ClusterState {
     private static let termsKind: UInt8 = 50
     /// The kind with throttles and numbers of voters, which releases before feature level 5 cannot read.
     private static let settingsKind: UInt8 = 51
+    /// The kind with named listeners, which releases before feature level 7 cannot read.
+    private static let listenersKind: UInt8 = 52
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
+            return Self.listenersKind
+        }
         let hasCounts = topics.contains { $0.placements.contains { $0.voterCount != nil } }
         if hasCounts || !throttles.isEmpty { return Self.settingsKind }
         if termFloor > 0 || topics.contains(where: { $0.initialTerm > 0 }) { return Self.termsKind }
@@ -79,6 +85,11 @@ extension ClusterState {
             bytes.appendList(throttles) { $0.append(to: &$1) }
             for topic in topics { bytes += topic.placements.map { UInt8($0.voterCount ?? 0) } }
         }
+        if kind >= Self.listenersKind {
+            for start in servers.compactMap(\.start) {
+                bytes.appendList(start.namedListeners) { $0.append(to: &$1) }
+            }
+        }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
@@ -114,6 +125,11 @@ extension ClusterState {
             for place in topics.indices { topics[place].initialTerm = try reader.integer() }
         }
         if kind >= Self.settingsKind { try readSettings(&reader) }
+        if kind >= Self.listenersKind {
+            for place in servers.indices where servers[place].start != nil {
+                servers[place].start?.namedListeners = try reader.namedListeners()
+            }
+        }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 

@@ -32,8 +32,10 @@ extension ClusterState {
     public static let settingsLevel: UInt16 = 5
     /// The feature level from which logs and coordinators store transactions.
     public static let transactionsLevel: UInt16 = 6
+    /// The feature level from which servers register named Kafka listeners.
+    public static let listenersLevel: UInt16 = 7
     /// The highest feature level that this release knows.
-    public static let knownLevel = transactionsLevel
+    public static let knownLevel = listenersLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

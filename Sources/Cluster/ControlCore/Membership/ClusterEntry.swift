@@ -12,6 +12,9 @@ package final class ClusterEntry {
 
     private let context: ControlContext
     private let proposals: Proposals
+    /// This server's start with all its named listeners, once the cluster has recorded the start.
+    private var joined: ServerStart?
+    private var isRegistering = false
 
     init(_ context: ControlContext, _ proposals: Proposals) {
         self.context = context
@@ -24,11 +27,19 @@ package final class ClusterEntry {
     /// founder has created the group log. May be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         let steps: [(@escaping Completion<Void>) -> Void] = [
-            found, { self.record(start, then: $0) }, rename, initialize,
+            found, { self.record(start, then: $0) }, rename, initialize, registerListeners,
             // Clients may ask any server for replicas on this one.
             proposals.awaitEffect, createGroupLog,
         ]
         forEach(steps[...], then: completion) { $0($1) }
+    }
+
+    /// Registers the named listeners if the feature level has risen since the start.
+    func keepUp() {
+        guard !isRegistering, !registration(context.state).isEmpty else { return }
+        isRegistering = true
+        // The next round of upkeep repeats a failed attempt.
+        proposals.offer(registration) { _ in self.isRegistering = false }
     }
 
     /// Enforces the access rules of a new data directory, if the settings ask for that.
@@ -68,10 +79,12 @@ package final class ClusterEntry {
             var start = start
             let limit = max(context.settings.featureLevelMax, state.featureLevel)
             start.featureLevel = min(start.featureLevel, limit)
+            if state.featureLevel < ClusterState.listenersLevel { start.namedListeners = [] }
             return [.server(.start(context.own, start))]
         } then: { [self] result in
             switch result {
             case .success:
+                joined = start
                 context.publish(.joined)
                 completion(.success(()))
             // The server knows the cluster's level by now.
@@ -80,6 +93,22 @@ package final class ClusterEntry {
             case .failure(let fault): completion(.failure(fault))
             }
         }
+    }
+
+    /// Registers the named listeners of a server that has learned the feature level only now.
+    private func registerListeners(then completion: @escaping Completion<Void>) {
+        guard !registration(context.state).isEmpty else { return completion(.success(())) }
+        propose(then: completion, registration)
+    }
+
+    /// The event that adds the named listeners to the recorded start, if it lacks them and may have them.
+    private func registration(_ state: ClusterState) -> [ClusterEvent] {
+        guard state.featureLevel >= ClusterState.listenersLevel, let joined,
+            var start = state.server(context.own)?.start, start.id == joined.id,
+            start.namedListeners != joined.namedListeners
+        else { return [] }
+        start.namedListeners = joined.namedListeners
+        return [.server(.start(context.own, start))]
     }
 
     /// Records a new `node.id` of this server, unless another one has it.

@@ -259,7 +259,8 @@ package struct ClusterView: Sendable {
                 grpcAddress: server.start?.grpcAddress ?? "",
                 kafkaAddress: server.start?.kafkaAddress ?? "",
                 isConnected: isConnected(server.number),
-                isReachable: isConnected(server.number) || isRelayed(server.number))
+                isReachable: isConnected(server.number) || isRelayed(server.number),
+                namedListeners: server.start?.namedListeners ?? [])
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+public import ClusterCore
 public import Records
 
 /// A server of the cluster, as clients see it.
@@ -18,6 +19,14 @@ public struct ServerDescription: Sendable, Equatable {
     public var isConnected: Bool
     /// Whether this server or one that it is connected to can reach it now, so that clients may too.
     public var isReachable: Bool
+    /// The named Kafka listeners.
+    public var namedListeners: [NamedListener] = []
+
+    /// The address of a named Kafka listener, or of the default one; empty if the server lacks it.
+    public func kafkaAddress(ofListener name: String?) -> String {
+        guard let name else { return kafkaAddress }
+        return namedListeners.first { $0.name == name }?.address ?? ""
+    }
 }
 
 /// The leader of a partition and the servers with its replicas.
