@@ -37,13 +37,16 @@ def test_an_empty_server_takes_the_place_of_the_lost_one_with_its_name(binary, t
 
         def replaced():
             servers = {server["number"]: server for server in ask(binary, first, "servers")}
-            return (servers.keys() == {1, 2, 3, 4} and servers[4]["name"] == "server-3"
-                    and servers[3]["replicas"] == 0 and servers[4]["replicas"] > 0)
-        eventually(replaced, 10 * SECONDS, "that server 4 has the replicas of server 3")
-        removed = subprocess.run(
-            [binary, "cluster", "remove", "3", "--yes"], capture_output=True, text=True,
-            timeout=2 * SECONDS, env={**os.environ, "CORDWOOD_SERVER": first.address})
-        assert removed.returncode == 0, removed.stderr
+            return (servers.keys() == {1, 2, 4} and servers[4]["name"] == "server-3"
+                    and servers[4]["replicas"] > 0)
+        eventually(replaced, 10 * SECONDS, "that server 4 has replaced server 3")
+        # Scripts may still remove the old number; a number that never existed stays an error.
+        first.command("cluster", "drain", 3, "--wait")
+        first.command("cluster", "remove", 3, "--yes")
+        for words in (["remove", "5", "--yes"], ["maintenance", "3", "off"]):
+            refused = subprocess.run([binary, "cluster", *words], capture_output=True, text=True,
+                                     timeout=2 * SECONDS, env=first.client_environment())
+            assert refused.returncode != 0 and "has no server" in refused.stderr, refused.stderr
         eventually(lambda: ask(binary, first, "status")["healthy"], 2 * SECONDS, "good health")
     finally:
         cluster.kill()
@@ -68,9 +71,9 @@ def test_a_copy_of_a_servers_settings_takes_its_place_only_once_it_is_lost(binar
 
         def replaced():
             servers = {server["number"]: server for server in ask(binary, first, "servers")}
-            return (servers.keys() == {1, 2, 3, 4} and servers[4]["name"] == "server-3"
-                    and servers[3]["replicas"] == 0 and servers[4]["replicas"] > 0)
-        eventually(replaced, 10 * SECONDS, "that server 4 has the replicas of server 3")
+            return (servers.keys() == {1, 2, 4} and servers[4]["name"] == "server-3"
+                    and servers[4]["replicas"] > 0)
+        eventually(replaced, 10 * SECONDS, "that server 4 has replaced server 3")
         eventually(lambda: known_address(binary, first, "server-3") == twin.gossip,
                    10 * SECONDS, "that gossip knows the new server")
     finally:

@@ -114,8 +114,6 @@ def test_a_disk_that_keeps_failing_is_replaced(site):
     assert third.stop(SECONDS) == 0
     shutil.rmtree(third.data)
     third.start(SECONDS)
-    site.expect("Remove it: cordwood cluster remove 3")
-    site.succeed("cluster", "remove", 3, "--yes")
     site.wait_until_solved(servers=3)
     assert is_complete()
 

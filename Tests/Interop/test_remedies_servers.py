@@ -2,6 +2,7 @@
 """The remedies of `cordwood cluster status` for servers that join, are down, or are out of use."""
 
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -106,10 +107,7 @@ def test_an_old_copy_is_replaced(site, has_latest):
         latest.rename(third.data)
     third.start(SECONDS)
     if not has_latest:
-        status = site.wait(site.status, lambda status: status["servers"] == 4, "the new server")
-        assert not printed(status, [remedy])
-        site.expect("Remove it: cordwood cluster remove 3")
-        site.succeed("cluster", "remove", 3, "--yes")
+        assert not printed(site.status(at=third), [remedy])
     site.wait_until_solved(servers=3)
 
 
@@ -120,8 +118,6 @@ def test_a_server_whose_place_was_taken_is_removed(site):
     shutil.rmtree(third.data)
     third.launch()
     site.expect("Wait until server 4 has its replicas.")
-    site.expect("Remove it: cordwood cluster remove 3")
-    site.succeed("cluster", "remove", 3, "--yes")
     site.wait_until_solved(servers=3)
 
 
@@ -149,17 +145,30 @@ def test_a_new_server_gets_a_name_of_its_own(site):
     site.wait_until_solved(servers=3)
 
 
-def test_a_server_that_returns_after_a_takeover_gets_a_name_of_its_own(site):
+@pytest.mark.parametrize("stays", [True, False], ids=["renamed", "removed"])
+def test_a_server_that_returns_during_a_takeover_is_renamed_or_removed(site, stays):
     *_, third = site.start(3)
     third.crash()
-    site.make({"node.id": "server-3"}).start(SECONDS)
-    site.expect("Remove it: cordwood cluster remove 3")
+    new = site.make({"node.id": "server-3"})
+    new.launch()
+    # The old number is not removed while the new server lacks its replicas.
+    eventually(lambda: any('"server":"4"' in server.log() for server in site.servers[:2]),
+               SECONDS, "the admission")
+    new.process.send_signal(signal.SIGSTOP)
     third.start()
+    site.expect("Wait until they have moved to other servers.")
+    new.process.send_signal(signal.SIGCONT)
     site.expect("Restart one of them with a node.id of its own. Server 4 took over the replicas of "
                 "server 3 while that was down: to use it again, cordwood cluster maintenance 3 off")
-    restart(third, {"node.id": "returned"})
-    site.succeed("cluster", "maintenance", 3, "off")
-    site.wait_until_solved(servers=4)
+    site.expect("Remove the server: cordwood cluster remove 3")
+    if stays:
+        restart(third, {"node.id": "returned"})
+        site.succeed("cluster", "maintenance", 3, "off")
+    else:
+        third.crash()
+        site.expect("Remove it: cordwood cluster remove 3")
+        site.succeed("cluster", "remove", 3, "--yes")
+    site.wait_until_solved(servers=4 if stays else 3)
 
 
 def test_a_server_that_lost_gossip_over_its_name_is_restarted_with_another(site):

@@ -41,7 +41,8 @@ package final class ServerChanges {
     package func setMode(
         _ mode: ServerMode, of number: UInt32, then completion: @escaping Completion<Void>
     ) {
-        propose(then: completion) { [self] state throws(Fault) in
+        let finish = mode == .draining ? acceptingRemoval(of: number, completion) : completion
+        propose(then: finish) { [self] state throws(Fault) in
             // Proposed even if it looks void here: this server may lack another one's change.
             if let server = state.server(number), server.mode != mode {
                 switch mode {
@@ -56,7 +57,7 @@ package final class ServerChanges {
 
     /// Removes a drained server for good.
     package func remove(_ number: UInt32, then completion: @escaping Completion<Void>) {
-        propose(then: completion) { [context] _ throws(Fault) in
+        propose(then: acceptingRemoval(of: number, completion)) { [context] _ throws(Fault) in
             // Without its vote nothing could be changed any more, if it was the only one.
             guard !context.view.controllers.contains(number) else {
                 throw Fault(
@@ -67,13 +68,26 @@ package final class ServerChanges {
         }
     }
 
+    /// Lets a step towards a server's removal succeed if the server is removed already.
+    ///
+    /// The controller removes replaced servers, and may do so before an operator's script.
+    private func acceptingRemoval(
+        of number: UInt32, _ completion: @escaping Completion<Void>
+    ) -> Completion<Void> {
+        { [context] result in
+            completion(context.state.hasRemoved(number) ? .success(()) : result)
+        }
+    }
+
     /// Drains a stopped server, and continues once it can be removed.
     ///
     /// Fails with ``Faults/ErrorCode/deadlineExceeded`` while its replicas are still being replaced.
     package func drainStopped(
         _ number: UInt32, then completion: @escaping Completion<Void>
     ) throws(Fault) {
-        guard context.settings.layout.hasPeers || number == context.own else {
+        guard context.settings.layout.hasPeers || number == context.own,
+            !context.state.hasRemoved(number)
+        else {
             throw ClusterState.noServer(number)
         }
         let view = context.view

@@ -8,7 +8,7 @@ internal import Replication
 /// Admits new servers; any member takes their requests.
 struct Admission {
     /// Milliseconds of silence before a new server may take a place: longer than most restarts.
-    private static let takeoverSilence: Int64 = 30_000
+    static let takeoverSilence: Int64 = 30_000
 
     private let context: ControlContext
     private let proposals: Proposals

@@ -117,16 +117,15 @@ final class Controller {
         if !changes.isEmpty {
             context.log(.notice, "placing replicas", ["partitions": "\(changes.count)"])
         }
-        return state.levelRaise + changes.map { .topic($0) } + removeSucceeded(in: state)
+        return state.levelRaise + changes.map { .topic($0) } + removeReplaced(in: state)
     }
 
-    /// Removes the servers that have set their files aside, once their successors have all replicas.
-    private func removeSucceeded(in state: ClusterState) -> [ClusterEvent] {
+    /// Removes the servers whose place another one has taken, once they have no replicas and no vote.
+    ///
+    /// Their keys stay accepted: the new server usually has the same certificate.
+    private func removeReplaced(in state: ClusterState) -> [ClusterEvent] {
         state.servers.compactMap { server -> ClusterEvent? in
-            let heir = state.servers.first { $0.store == server.store.successor }
-            guard heir?.name == server.name, !context.view.isConnected(server.number) else {
-                return nil
-            }
+            guard context.view.isReplaced(server, at: context.now.milliseconds) else { return nil }
             guard server.mode == .draining else {
                 return .server(.setMode(server.number, .draining))
             }
@@ -168,6 +167,19 @@ final class Controller {
         guard metadata.isControlling, isReadable, metadata.refusal == nil else { return }
         metadata.deleteBeforeSnapshot()
         if metadata.wantsSnapshot { metadata.appendSnapshot() }
+    }
+}
+
+extension ClusterView {
+    /// Whether a server is gone, and a later one with its name has taken its place.
+    func isReplaced(_ server: ClusterState.Server, at now: Int64) -> Bool {
+        guard let silence = silence(of: server.number, at: now) else { return false }
+        let namesakes = state.servers.filter { $0.name == server.name }
+        // A server that has set its files aside cannot come back.
+        if namesakes.contains(where: { $0.store == server.store.successor }) { return true }
+        // Any other may have come back, and be restarting to get a name of its own.
+        return server.mode == .draining && namesakes.contains { $0.number > server.number }
+            && silence >= Admission.takeoverSilence && !isRelayed(server.number)
     }
 }
 

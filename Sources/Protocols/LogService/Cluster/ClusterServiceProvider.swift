@@ -123,7 +123,7 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
                 throw Fault(
                     .invalidArgument, "a server is open, in maintenance or draining, not '\(word)'")
             }
-            let number = try admin.serverNumber(named: request.message.server)
+            let number = try admin.presentOrRemovedNumber(named: request.message.server)
             try await admin.setMode(mode, ofServer: number)
             return .with { $0.server = Int32(clamping: number) }
         }
@@ -135,7 +135,7 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         try await answer {
             let change = AuditChange("remove server \(request.message.server)")
             let admin = try admin(for: change, request.metadata, context)
-            let number = try admin.serverNumber(named: request.message.server)
+            let number = try admin.presentOrRemovedNumber(named: request.message.server)
             let key = try await admin.removeServerAndKey(number)
             return .with {
                 $0.server = Int32(clamping: number)

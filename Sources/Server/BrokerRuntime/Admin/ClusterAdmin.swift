@@ -32,6 +32,17 @@ public struct ClusterAdmin: Sendable {
         try queries.view.read { $0.state }.server(named: text).number
     }
 
+    /// Like ``serverNumber(named:)``, but also accepts the number of a server that was removed.
+    package func presentOrRemovedNumber(named text: String) throws(Fault) -> UInt32 {
+        let state = queries.view.read { $0.state }
+        if let number = UInt32(text), state.hasRemoved(number),
+            !state.servers.contains(where: { $0.name == text })
+        {
+            return number
+        }
+        return try state.server(named: text).number
+    }
+
     /// The number of a lost server that is given by its number or name.
     ///
     /// A server that was given up already has only its number.
@@ -77,7 +88,9 @@ public struct ClusterAdmin: Sendable {
 
     /// Removes a server for good; its number is never given again.
     ///
-    /// - Throws: ``Faults/ErrorCode/memberNotFound`` for a number that no server has;
+    /// A server that is removed already is no error.
+    ///
+    /// - Throws: ``Faults/ErrorCode/memberNotFound`` for a number that no server ever had;
     ///   ``Faults/ErrorCode/invalidArgument`` if the server was not drained before, or still has
     ///   replicas: their number is in the message.
     public func removeServer(_ number: UInt32) async throws(Fault) {

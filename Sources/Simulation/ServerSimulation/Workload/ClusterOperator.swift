@@ -233,6 +233,9 @@ final class ClusterOperator {
             if state.servers.contains(where: { $0.store == server.store.successor }) { continue }
             let isDead = dead.contains(server.number)
             if server.mode == .draining, isDead || hasOpen {
+                // The controller also removes a lost server whose name a new one has taken.
+                let heir = state.namesake(of: server.store, named: server.name) ?? 0
+                if isDead, heir > server.number { continue }
                 guard isDue("remove \(server.number)", every: 1000) else { continue }
                 world.request("remove server \(server.number)", &random) { node, done in
                     node.servers.remove(server.number, then: done)
