@@ -124,6 +124,10 @@ struct Convergence {
             min($0, $1.machine.featureLevelMax)
         }
         try expect(state.featureLevel >= level, "the feature level stays at \(state.featureLevel)")
+        let hasListeners = state.featureLevel >= ClusterState.listenersLevel
+        try expect(
+            state.servers.allSatisfy { $0.start?.namedListeners.isEmpty == !hasListeners },
+            "the named listeners do not match the feature level")
         for process in processes {
             let marked = try? process.directory.readFeatureLevel()
             try expect(

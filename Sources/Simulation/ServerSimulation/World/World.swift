@@ -278,9 +278,11 @@ final class World {
 extension Machine {
     /// The description of a start of the machine's server.
     func announcement(_ start: StartID) -> ServerStart {
-        ServerStart(
+        var announced = ServerStart(
             incarnation: start.incarnation, mark: start.mark, peersAddress: address,
             grpcAddress: name + ":2", kafkaAddress: "", rack: rack, release: "1",
             featureLevel: ClusterState.knownLevel)
+        announced.namedListeners = [NamedListener(name: "outside", address: name + ":3")]
+        return announced
     }
 }
