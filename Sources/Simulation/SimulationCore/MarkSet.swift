@@ -2,10 +2,13 @@
 
 /// A set of marks: code paths that the seeds should cover.
 public struct MarkSet<Mark: CaseIterable & RawRepresentable<UInt8>>: Sendable, Equatable, Codable {
-    private var bits: UInt64
+    private var bits: UInt128
 
     /// Creates a set; with one bit for the raw value of each mark.
-    public init(bits: UInt64 = 0) { self.bits = bits }
+    public init(bits: UInt64 = 0) {
+        precondition(Mark.allCases.count <= UInt128.bitWidth, "more marks than bits")
+        self.bits = UInt128(bits)
+    }
 
     /// The marks that are not in the set.
     public var missing: [Mark] { Mark.allCases.filter { !contains($0) } }
