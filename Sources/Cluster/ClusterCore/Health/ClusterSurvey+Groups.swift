@@ -27,7 +27,8 @@ extension ClusterSurvey {
         }
     }
 
-    private struct Key: Hashable {
+    /// Identifies a Raft group.
+    struct Key: Hashable {
         var topic: TopicID
         var partition: UInt32
     }
@@ -64,7 +65,7 @@ extension ClusterSurvey {
     }
 
     /// The latest leadership of each group.
-    private var leaderships: [Key: (server: UInt32, report: ServerReport.Leadership)] {
+    var leaderships: [Key: (server: UInt32, report: ServerReport.Leadership)] {
         var latest: [Key: (server: UInt32, report: ServerReport.Leadership)] = [:]
         for server in numbers {
             for leadership in report(of: server)?.leaderships ?? [] {
