@@ -263,8 +263,8 @@ let package = Package(
         module(
             "Server/Admin",
             [
-                "LogAPI", "BrokerRuntime", "AccessCore", "Meters", "Encryption", "Sockets",
-                "Records",
+                "LogAPI", "BrokerRuntime", "ClusterCore", "AccessCore", "Meters", "Encryption",
+                "Sockets", "Records",
                 "Faults", "Bytes", hummingbird, hummingbirdCore, httpTypes, asyncAlgorithms,
                 grpcCore,
                 grpcInProcess, grpcProtobuf, swiftProtobuf, nioCore, nioHTTPTypes, lifecycle,

@@ -65,11 +65,14 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
     private var held: ByteBuffer?
     private var isReadHeld = false
     private var nextTry: Scheduled<Void>?
+    /// Whether the client has sent anything.
+    private(set) var hasReceived = false
 
     init(_ limits: HandshakeLimits) { self.limits = limits }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
+        hasReceived = true
         if held == nil {
             held = bytes
             tryToBegin(context)

@@ -37,8 +37,10 @@ public struct ServerTLS: Sendable {
                 TLSDetector(limits: limits, keys: contexts.keys, makeTLS: makeHandler),
                 position: .first)
         } else {
+            let gate = HandshakeGate(limits)
             try pipeline.addHandlers(
-                [HandshakeGate(limits), makeHandler(), KeyCheck(contexts.keys)], position: .first)
+                [gate, makeHandler(), HealthCheckFilter(behind: gate), KeyCheck(contexts.keys)],
+                position: .first)
         }
         return certificate
     }

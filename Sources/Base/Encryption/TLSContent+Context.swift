@@ -32,6 +32,13 @@ public enum ClientCertificates: Sendable {
     case none
 }
 
+/// The ports that share a context, and so accept each other's session tickets.
+struct ContextUse: Hashable, Sendable {
+    var name: TLSProtocol
+    /// The certificates that a named Kafka listener asks for; `nil` for those of the ``TLSSide``.
+    var clients: ClientCertificates?
+}
+
 /// The side of a connection.
 public enum TLSSide: Sendable {
     /// The Kafka port may ask for others than the gRPC port.
@@ -39,16 +46,21 @@ public enum TLSSide: Sendable {
     case client
 
     /// The check of the other side's certificate on a port.
-    fileprivate func verification(on port: TLSProtocol) -> CertificateVerification {
+    fileprivate func verification(
+        for use: ContextUse, _ options: TLSOptions
+    ) -> CertificateVerification {
+        let port = use.name
         // Servers always show each other certificates, which `CertificateCheck` checks.
         if port == .servers { return .noHostnameVerification }
         guard case .server(let clients, let kafka) = self else { return .fullVerification }
         if port == .admin {
             // It accepts the certificates of the other ports, and also passwords.
-            let isUnused = [clients, kafka ?? clients].allSatisfy { $0 == .none }
+            let isUnused = options.namedKafkaClients.union([clients, kafka ?? clients]).allSatisfy {
+                $0 == .none
+            }
             return isUnused ? .none : .optionalVerification
         }
-        switch port == .kafka ? kafka ?? clients : clients {
+        switch use.clients ?? (port == .kafka ? kafka ?? clients : clients) {
         case .required: return .noHostnameVerification
         case .optional: return .optionalVerification
         case .none: return .none
@@ -57,14 +69,14 @@ public enum TLSSide: Sendable {
 }
 
 extension TLSContent {
-    /// Makes a context for each protocol.
+    /// Makes a context for each protocol, and those of the named Kafka listeners.
     ///
     /// - Parameter files: The paths, for error messages.
     /// - Throws: ``Faults/ErrorCode/certificateUnusable`` if a file cannot be decoded or the key is
     ///   not that of the certificate.
     func contexts(
         of files: TLSFiles, for side: TLSSide, _ options: TLSOptions
-    ) throws(Fault) -> [TLSProtocol: NIOSSLContext] {
+    ) throws(Fault) -> [ContextUse: NIOSSLContext] {
         var configuration = TLSConfiguration.base()
         if !files.certificate.isEmpty {
             configuration.certificateChain = try Self.certificates(
@@ -77,14 +89,18 @@ extension TLSContent {
             configuration.trustRoots = .certificates(
                 try Self.certificates(in: authorities, files.authorities))
         }
-        var contexts: [TLSProtocol: NIOSSLContext] = [:]
-        for name in TLSProtocol.allCases {
+        var contexts: [ContextUse: NIOSSLContext] = [:]
+        let uses =
+            TLSProtocol.allCases.map { ContextUse(name: $0) }
+            + options.namedKafkaClients.map { ContextUse(name: .kafka, clients: $0) }
+        for use in uses {
+            let name = use.name
             let isLegacy = options.offersLegacyCiphers && name != .servers
             configuration.cipherSuites = TLSConfiguration.base(legacyCiphers: isLegacy).cipherSuites
             configuration.applicationProtocols = name.names
-            configuration.certificateVerification = side.verification(on: name)
+            configuration.certificateVerification = side.verification(for: use, options)
             do {
-                contexts[name] = try NIOSSLContext(configuration: configuration)
+                contexts[use] = try NIOSSLContext(configuration: configuration)
             } catch NIOSSLError.failedToLoadPrivateKey {
                 throw Fault(
                     .certificateUnusable,

@@ -20,7 +20,7 @@ internal import X509
 public final class TLSContexts: Sendable {
     private struct State {
         var content: TLSContent
-        var contexts: [TLSProtocol: NIOSSLContext]
+        var contexts: [ContextUse: NIOSSLContext]
         var certificates: TLSCertificates
         /// The error of the last check, and the one that was logged last.
         var error: String?
@@ -60,9 +60,11 @@ public final class TLSContexts: Sendable {
     }
 
     /// The newest context for a protocol.
-    func context(for name: TLSProtocol) -> NIOSSLContext {
-        guard let context = state.withLock({ $0.contexts[name] }) else {
-            preconditionFailure("there is a context for each protocol")
+    func context(for name: TLSProtocol, asking clients: ClientCertificates? = nil) -> NIOSSLContext
+    {
+        let use = ContextUse(name: name, clients: clients)
+        guard let context = state.withLock({ $0.contexts[use] }) else {
+            preconditionFailure("there is a context for each port")
         }
         return context
     }
@@ -179,7 +181,7 @@ public final class TLSContexts: Sendable {
         if content.isKeyShared {
             logger.warning(
                 "every user of this machine may read the private key of TLS",
-                metadata: ["key": "\(files.key)", "hint": "chmod o= \(files.key)"])
+                metadata: ["key": "\(files.key)", "hint": "\(SecretMode.remedy(for: files.key))"])
         }
         for problem in certificates.problems(for: side, options, at: time(nil)) {
             if problem.kind == .verification(.expired, isOfLeaf: true) {

@@ -19,6 +19,8 @@ public struct TLSOptions: Sendable {
     public var node = ""
     /// The hosts that clients are told to connect to.
     public var advertisedHosts: [String] = []
+    /// The certificates that named Kafka listeners ask their clients for.
+    public var namedKafkaClients: Set<ClientCertificates> = []
 
     /// The defaults.
     public init() {}

@@ -9,6 +9,7 @@ public struct TLSPort: Sendable {
     private let name: TLSProtocol
     private let takesPlaintext: Bool
     private let servers: ServerNames?
+    private let clients: ClientCertificates?
     private let limits = HandshakeLimits()
 
     /// TLS for a port that speaks a protocol.
@@ -17,10 +18,12 @@ public struct TLSPort: Sendable {
     ///   - takesPlaintext: Whether clients may also do without TLS.
     ///   - servers: The other servers of the cluster, whose certificates are accepted although they
     ///     are not for clients.
+    ///   - clients: For a named Kafka listener, one of ``TLSOptions/namedKafkaClients``.
     public init(
         _ contexts: TLSContexts, for name: TLSProtocol, takesPlaintext: Bool,
-        servers: ServerNames? = nil
+        servers: ServerNames? = nil, asking clients: ClientCertificates? = nil
     ) {
+        self.clients = clients
         self.servers = servers
         self.contexts = contexts
         self.name = name
@@ -40,8 +43,12 @@ public struct TLSPort: Sendable {
                 TLSDetector(limits: limits, keys: contexts.keys) { makeHandler(certificate) },
                 position: .first)
         } else {
+            let gate = HandshakeGate(limits)
             try pipeline.addHandlers(
-                [HandshakeGate(limits), makeHandler(certificate), KeyCheck(contexts.keys)],
+                [
+                    gate, makeHandler(certificate), HealthCheckFilter(behind: gate),
+                    KeyCheck(contexts.keys),
+                ],
                 position: .first)
         }
     }
@@ -55,7 +62,7 @@ public struct TLSPort: Sendable {
     private func makeHandler(_ certificate: PeerCertificate) -> NIOSSLServerHandler {
         // The context is taken first. If the files change in between, a session that the old
         // authorities verified must not get a ticket of the new context.
-        let context = contexts.context(for: name)
+        let context = contexts.context(for: name, asking: clients)
         let check = contexts.check(
             for: servers == nil ? .client : .clientOrServer, servers ?? ServerNames([]))
         return NIOSSLServerHandler(

@@ -26,6 +26,8 @@ public struct LogServiceSettings: Sendable {
     ///
     /// Returns `false` if there is no such level.
     public var setLogLevel: (@Sendable (String) -> Bool)?
+    /// Returns a word for each reason why the server is not ready.
+    public var obstacles: @Sendable () -> [String] = { [] }
     /// The interval in which a health Watch checks the disk.
     public var healthCheckInterval = Duration.seconds(1)
 

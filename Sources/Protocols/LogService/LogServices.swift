@@ -81,7 +81,7 @@ public struct LogServices: Sendable {
                 TelemetryServiceProvider(serviceContext),
                 HealthService(
                     services: served.map(\.fullyQualifiedService), drain: drain,
-                    checkInterval: settings.healthCheckInterval,
+                    checkInterval: settings.healthCheckInterval, obstacles: settings.obstacles,
                     isServing: { service in
                         // Without gossip only the member service is down; records are still stored
                         // and served.

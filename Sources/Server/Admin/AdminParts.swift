@@ -1,28 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import BrokerRuntime
-public import Encryption
 public import GRPCCore
 public import GRPCInProcessTransport
 public import Meters
-public import NIOCore
 
-/// The parts of a server that its admin port needs.
+/// The parts of a started server that the metrics, the console and the API need.
 public struct AdminParts: Sendable {
-    /// The address to listen on.
-    public var host: String
-    public var port: Int
-    /// Names other than the server's addresses under which browsers reach the port.
-    public var isOwnName: @Sendable (String) -> Bool
     /// Whether everybody may read the metrics, then without the names of topics and groups.
     public var areMetricsPublic: Bool
     public var broker: GuardedBroker
     /// The gRPC services of this process.
     public var services: ServiceCalls
-    /// `nil` for a port without TLS.
-    public var tls: TLSPort?
-    /// Adds handlers that count and limit connections.
-    public var prepare: @Sendable (any Channel) throws -> Void
     /// Checks passwords.
     public var login: PasswordLogin
     /// Whether the API requires a certificate or a password, which may change at a reload.
@@ -31,45 +20,21 @@ public struct AdminParts: Sendable {
     public var areMetricsProtected: Bool
     /// Adds the server's metrics to a page.
     public var addMetrics: @Sendable (inout MetricPage) async -> Void
-    /// The reasons why the server takes no requests; empty when it is ready.
-    public var obstacles: @Sendable () async -> [Obstacle]
-
-    /// A reason why the server is not ready.
-    public struct Obstacle: Sendable {
-        /// One word for programs.
-        public var word: String
-        /// The reason for people.
-        public var reason: String
-
-        public init(_ word: String, _ reason: String) {
-            self.word = word
-            self.reason = reason
-        }
-    }
 
     /// An admin port with these parts.
     public init(
-        host: String, port: Int, isOwnName: @escaping @Sendable (String) -> Bool,
-        areMetricsPublic: Bool, broker: GuardedBroker, services: ServiceCalls, tls: TLSPort?,
-        prepare: @escaping @Sendable (any Channel) throws -> Void,
+        areMetricsPublic: Bool, broker: GuardedBroker, services: ServiceCalls,
         login: PasswordLogin, requiresAuthentication: @escaping @Sendable () -> Bool,
         areMetricsProtected: Bool,
-        addMetrics: @escaping @Sendable (inout MetricPage) async -> Void,
-        obstacles: @escaping @Sendable () async -> [Obstacle]
+        addMetrics: @escaping @Sendable (inout MetricPage) async -> Void
     ) {
-        self.host = host
-        self.port = port
-        self.isOwnName = isOwnName
         self.areMetricsPublic = areMetricsPublic
         self.broker = broker
         self.services = services
-        self.tls = tls
-        self.prepare = prepare
         self.login = login
         self.requiresAuthentication = requiresAuthentication
         self.areMetricsProtected = areMetricsProtected
         self.addMetrics = addMetrics
-        self.obstacles = obstacles
     }
 }
 

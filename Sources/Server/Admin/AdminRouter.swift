@@ -11,42 +11,34 @@ internal import NIOCore
 
 /// The paths of the admin port.
 enum AdminRouter {
-    static func make(_ parts: AdminParts) -> Router<AdminContext> {
+    /// The paths of a server that is still starting.
+    static func starting(_ listener: AdminListener) -> Router<AdminContext> {
         let router = Router(context: AdminContext.self)
-        router.add(middleware: PortGuard(isOwnName: parts.isOwnName))
+        router.add(middleware: PortGuard(isOwnName: listener.isOwnName))
+        router.add(middleware: StartGate())
+        Probes(obstacles: listener.obstacles) { _ in throw StartGate.refusal }.add(to: router)
+        return router
+    }
+
+    /// The paths of a server that has started.
+    static func make(_ listener: AdminListener, _ parts: AdminParts) -> Router<AdminContext> {
+        let router = Router(context: AdminContext.self)
+        router.add(middleware: PortGuard(isOwnName: listener.isOwnName))
         router.add(middleware: RequestMeter(requests: parts.broker.requests))
         router.add(
-            middleware: Identity(hasTLS: parts.tls != nil, broker: parts.broker, login: parts.login)
+            middleware: Identity(
+                hasTLS: listener.tls != nil, broker: parts.broker, login: parts.login)
         )
-        addProbes(to: router, parts)
+        let probes = Probes(obstacles: listener.obstacles) { context in
+            if parts.requiresAuthentication() { try context.requireAuthentication() }
+            try parts.broker.scope(of: context.caller, request: "readyz").require(
+                .describe, on: .cluster)
+        }
+        probes.add(to: router)
         addMetrics(to: router, parts)
         addConsole(to: router)
         addAPI(to: router, parts)
         return router
-    }
-
-    // MARK: Probes
-
-    private static func addProbes(to router: Router<AdminContext>, _ parts: AdminParts) {
-        // The event loops turn, or nobody would answer.
-        router.get("/livez") { _, _ in "ok\n" }
-        router.get("/readyz") { request, context in
-            let obstacles = await parts.obstacles()
-            var text = obstacles.first?.word ?? "ok"
-            if request.uri.query == "verbose" {
-                if parts.requiresAuthentication() { try context.requireAuthentication() }
-                try parts.broker.scope(of: context.caller, request: "readyz").require(
-                    .describe, on: .cluster)
-                text =
-                    obstacles.isEmpty
-                    ? "ok: the server takes requests"
-                    : obstacles.map { "\($0.word): \($0.reason)" }.joined(separator: "\n")
-            }
-            return Response(
-                status: obstacles.isEmpty ? .ok : .serviceUnavailable,
-                headers: [.contentType: "text/plain; charset=utf-8"],
-                body: ResponseBody(byteBuffer: ByteBuffer(string: "\(text)\n")))
-        }
     }
 
     // MARK: Metrics
@@ -115,6 +107,23 @@ enum AdminRouter {
                     ]).text.utf8))
         }
         api.get("/openapi.json") { _, _ in Response.json(Array(OpenAPI.document.text.utf8)) }
+    }
+}
+
+/// Refuses all requests but probes: a starting server has no data to show, and knows no access rules.
+struct StartGate: RouterMiddleware {
+    static let refusal = HTTPFault(
+        .serviceUnavailable,
+        Fault(
+            .unreachable, "the server is starting",
+            hint: "Try again later; its log says what it waits for."))
+
+    func handle(
+        _ request: Request, context: AdminContext,
+        next: @concurrent (Request, AdminContext) async throws -> Response
+    ) async throws -> Response {
+        guard Probes.isPublic(request) else { throw Self.refusal }
+        return try await next(request, context)
     }
 }
 

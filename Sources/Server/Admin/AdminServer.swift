@@ -2,9 +2,10 @@
 
 internal import Hummingbird
 internal import HummingbirdCore
-public import Logging
-public import NIOCore
+package import Logging
+package import NIOCore
 internal import ServiceLifecycle
+internal import Synchronization
 
 /// The HTTP server of the admin port.
 ///
@@ -12,35 +13,40 @@ internal import ServiceLifecycle
 public final class AdminServer: Sendable {
     /// The port that it listens on.
     public let port: Int
+    private let responder: AdminResponder
     private let group: ServiceGroup
     private let serving: Task<Void, any Error>
 
-    private init(port: Int, group: ServiceGroup, serving: Task<Void, any Error>) {
+    private init(
+        port: Int, responder: AdminResponder, group: ServiceGroup, serving: Task<Void, any Error>
+    ) {
         self.port = port
+        self.responder = responder
         self.group = group
         self.serving = serving
     }
 
-    /// Listens, and serves until ``finish()``.
+    /// Listens until ``finish(within:)``; answers only probes before ``serve(_:)``.
     ///
     /// - Throws: The error of the socket if the address cannot be had.
-    public static func start(
-        _ parts: AdminParts, on loops: any EventLoopGroup, logger: Logger
+    package static func start(
+        _ listener: AdminListener, on loops: any EventLoopGroup, logger: Logger
     ) async throws -> AdminServer {
         // The server logs its own addresses.
         var quiet = logger
         quiet.logLevel = max(logger.logLevel, .warning)
         let (ports, bound) = AsyncStream<Int>.makeStream()
-        let (tls, prepare) = (parts.tls, parts.prepare)
+        let (tls, prepare) = (listener.tls, listener.prepare)
+        let responder = AdminResponder(listener)
         let application = Application(
-            responder: AdminRouter.make(parts).buildResponder(),
+            responder: responder,
             server: HTTPServerBuilder { responder in
                 AdminChannel(responder: responder, tls: tls, prepare: prepare)
             },
             configuration: ApplicationConfiguration(
-                address: .hostname(parts.host, port: parts.port), serverName: nil),
+                address: .hostname(listener.host, port: listener.port), serverName: nil),
             onServerRunning: { channel in
-                bound.yield(channel.localAddress?.port ?? parts.port)
+                bound.yield(channel.localAddress?.port ?? listener.port)
                 bound.finish()
             },
             eventLoopGroupProvider: .shared(loops), logger: quiet)
@@ -55,8 +61,11 @@ public final class AdminServer: Sendable {
             try await serving.value
             throw CancellationError()
         }
-        return AdminServer(port: port, group: group, serving: serving)
+        return AdminServer(port: port, responder: responder, group: group, serving: serving)
     }
+
+    /// Serves all paths from now on, also on the connections that are open.
+    public func serve(_ parts: AdminParts) { responder.serve(parts) }
 
     /// Takes no more requests, and lets those that run end.
     public func beginStopping() {
@@ -74,5 +83,25 @@ public final class AdminServer: Sendable {
         await group.triggerGracefulShutdown()
         _ = await serving.result
         cut.cancel()
+    }
+}
+
+/// Passes requests to the router of the starting server, and later to that of the started one.
+private final class AdminResponder: HTTPResponder {
+    private let listener: AdminListener
+    private let router: Mutex<RouterResponder<AdminContext>>
+
+    init(_ listener: AdminListener) {
+        self.listener = listener
+        router = Mutex(AdminRouter.starting(listener).buildResponder())
+    }
+
+    func serve(_ parts: AdminParts) {
+        let started = AdminRouter.make(listener, parts).buildResponder()
+        router.withLock { $0 = started }
+    }
+
+    func respond(to request: Request, context: AdminContext) async throws -> Response {
+        try await router.withLock { $0 }.respond(to: request, context: context)
     }
 }

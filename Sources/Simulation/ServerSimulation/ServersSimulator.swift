@@ -40,6 +40,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case recordSuperseded, tombstonePurged
     case transactionCommitted, transactionAborted, transactionTimedOut, producerFenced
     case delayedEndRefused, transactionOffsetsChecked, orphanEnded
+    case stopsTookTurns
 }
 
 /// The result of a run.

@@ -36,7 +36,9 @@ struct DevCertificates: Sendable, Equatable {
         }
         let data = URL(fileURLWithPath: settings.dataDirectory).standardizedFileURL.path
         let made = DevCertificates(directory: "\(data)/\(folder)")
-        let listeners = [settings.listen.grpcAddress, settings.listen.kafkaAddress]
+        let listeners =
+            [settings.listen.grpcAddress, settings.listen.kafkaAddress]
+            + settings.listen.namedKafka.values.map(\.address)
         try await made.issue(for: listeners.compactMap { $0?.host }, in: session)
         loader.defaults.tls.certificate = made.server
         loader.defaults.tls.key = made.directory + "/server-key.pem"

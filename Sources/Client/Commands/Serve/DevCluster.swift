@@ -35,6 +35,10 @@ enum DevCluster {
             settings.dataDirectory += "/\(folderPrefix)\(place + 1)"
             try move(&settings.listen.grpcAddress, by: place)
             try move(&settings.listen.kafkaAddress, by: place)
+            for (name, var listener) in first.listen.namedKafka {
+                try move(&listener.address, by: place)
+                settings.listen.namedKafka[name] = listener
+            }
             try move(&settings.listen.adminAddress, by: place)
             try move(&settings.listen.peersAddress, by: place)
             try move(&settings.gossip.bind, by: place)

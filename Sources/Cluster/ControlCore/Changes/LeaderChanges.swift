@@ -11,10 +11,14 @@ package final class LeaderChanges {
     private static let transferTime: Int64 = 5000
 
     private let context: ControlContext
+    private let stopping: StopGate
     /// The groups whose transfer has ended since the last hand-over began.
     private var transferred: Set<GroupID> = []
 
-    init(_ context: ControlContext) { self.context = context }
+    init(_ context: ControlContext, _ stopping: StopGate) {
+        self.context = context
+        self.stopping = stopping
+    }
 
     /// Gives a partition to the first of its servers; continues with whether another one led it.
     package func electPreferred(
@@ -54,6 +58,7 @@ package final class LeaderChanges {
 
     /// Transfers all groups with other voters; continues once those lead, or after a time.
     package func handOver(within milliseconds: Int64, then completion: @escaping Completion<Void>) {
+        stopping.leave()
         // The others take nothing from a retired server.
         guard context.failure == nil else { return completion(.success(())) }
         var groups: [GroupID]?

@@ -137,18 +137,29 @@ final class ControlContext {
         _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
         then resume: @escaping ([UInt32: Call.Response]) -> Void
     ) {
-        var responses: [UInt32: Call.Response] = [:]
+        gatherResults(call, from: servers, atMost: milliseconds) { results in
+            // A failed call counts as one without a response.
+            resume(results.compactMapValues { try? $0.get() })
+        }
+    }
+
+    /// Like ``gather(_:from:atMost:then:)``, with the errors of the calls that have failed.
+    func gatherResults<Call: PeerCall>(
+        _ call: Call, from servers: [UInt32], atMost milliseconds: Int64,
+        then resume: @escaping ([UInt32: Result<Call.Response, Fault>]) -> Void
+    ) {
+        var results: [UInt32: Result<Call.Response, Fault>] = [:]
         var openCount = servers.count
         for server in servers {
             self.call(server, call, timeout: .milliseconds(milliseconds)) { result in
                 openCount -= 1
-                if case .success(let response) = result { responses[server] = response }
+                results[server] = result
             }
         }
         wait(atMost: milliseconds) {
             openCount == 0
         } then: { _ in
-            resume(responses)
+            resume(results)
         }
     }
 

@@ -27,6 +27,7 @@ package final class ControlNode {
     package let moves: PartitionMoves
     package let throttles: ThrottleChanges
     package let leaders: LeaderChanges
+    package let stopping: StopGate
     package let entry: ClusterEntry
     package let recovery: MajorityRecovery
     package let producerIDs: ProducerIDs
@@ -74,7 +75,8 @@ package final class ControlNode {
         servers = ServerChanges(context, proposals)
         moves = PartitionMoves(context, servers, gate)
         throttles = ThrottleChanges(context, proposals, gate)
-        leaders = LeaderChanges(context)
+        stopping = StopGate(context)
+        leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
         entry = ClusterEntry(context, proposals)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
@@ -88,6 +90,7 @@ package final class ControlNode {
         proposals.register(in: &handlers)
         defaults.register(in: &handlers)
         leaders.register(in: &handlers)
+        stopping.register(in: &handlers)
         recovery.register(in: &handlers)
         relay.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
@@ -237,5 +240,6 @@ package final class ControlNode {
         announcer.keepUp()
         relay.keepUp()
         controller.keepUp()
+        entry.keepUp()
     }
 }

@@ -26,6 +26,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case leaders = 19
     case transactionSteps = 20
     case transactionStates = 21
+    case stopPhase = 22
 }
 
 /// The request or the response of a call between servers.

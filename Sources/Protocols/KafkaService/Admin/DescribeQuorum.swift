@@ -24,7 +24,7 @@ extension RequestHandlers {
         let controller = isAsked ? await broker.survey().controller : nil
         response.nodes = endpoints(advertised: context.advertised).map { endpoint in
             var listener = DescribeQuorumResponse.Listener()
-            listener.name = "PLAINTEXT"
+            listener.name = settings.listenerLabel
             listener.host = endpoint.address.host
             listener.port = UInt16(clamping: endpoint.address.port)
             var node = DescribeQuorumResponse.Node()

@@ -83,7 +83,7 @@ extension RequestHandlers {
             entry("log.dirs", .list, broker.dataDirectory, nil, "Where all records are kept."),
             entry(
                 "advertised.listeners", .list,
-                "PLAINTEXT://\(advertised.host):\(advertised.port)", nil,
+                "\(settings.listenerLabel)://\(advertised.host):\(advertised.port)", nil,
                 "What clients are told to connect to."),
             entry(
                 "num.partitions", .int, "\(broker.topicDefaults.partitionCount)",

@@ -46,7 +46,7 @@ extension RequestHandlers {
     ///
     /// With several servers all have their registered addresses, so that clients get the same answer
     /// from each of them. A server that is cut off names the others as well, because clients may
-    /// still reach them.
+    /// still reach them. Servers without the connection's listener are left out.
     ///
     /// - Parameters:
     ///   - advertised: The address that the client is told for this server if it is alone.
@@ -67,7 +67,7 @@ extension RequestHandlers {
         return named.compactMap { server in
             // This server's own address is registered a moment after its listener has started.
             let own = server.number == broker.serverNumber ? advertised : nil
-            guard let address = KafkaSettings.Address(server.kafkaAddress) ?? own else {
+            guard let address = registeredAddress(of: server) ?? own else {
                 return nil
             }
             return Endpoint(
@@ -80,10 +80,15 @@ extension RequestHandlers {
         broker.servers.compactMap { server in
             let id = Int32(clamping: server.number)
             guard !running.contains(where: { $0.id == id }),
-                let address = KafkaSettings.Address(server.kafkaAddress)
+                let address = registeredAddress(of: server)
             else { return nil }
             return Endpoint(id: id, address: address, rack: server.kafkaRack)
         }
+    }
+
+    /// A server's address for clients of this listener; `nil` if it has no such listener.
+    private func registeredAddress(of server: ServerDescription) -> KafkaSettings.Address? {
+        KafkaSettings.Address(server.kafkaAddress(ofListener: settings.listenerName))
     }
 }
 

@@ -7,7 +7,7 @@ public import NIOPosix
 internal import Sockets
 internal import Synchronization
 
-/// The server's Kafka port; all methods are thread-safe.
+/// A Kafka port of the server; all methods are thread-safe.
 public final class KafkaListener: Sendable {
     /// The bound port.
     public let port: Int
@@ -37,21 +37,24 @@ public final class KafkaListener: Sendable {
     ///   - host: The address to listen on.
     ///   - port: The port; 0 selects a free one.
     ///   - credentials: The users with a password; `nil` for those of the cluster.
+    ///   - sibling: Another listener of the broker, whose budget, users and password checks are shared.
     ///   - guardListener: Called with the channel that accepts connections, before it does.
     ///   - prepare: Called with the channel of each new connection, before its handlers are added.
     public static func start(
         host: String, port: Int, broker: Broker, settings: KafkaSettings, logger: Logger,
-        credentials: (any CredentialStore)? = nil,
+        credentials: (any CredentialStore)? = nil, sharingWith sibling: KafkaListener? = nil,
         on group: MultiThreadedEventLoopGroup,
         guardListener: @escaping @Sendable (any Channel) -> EventLoopFuture<Void> = {
             $0.eventLoop.makeSucceededVoidFuture()
         },
         prepare: @escaping @Sendable (any Channel) throws -> Void = { _ in }
     ) async throws -> KafkaListener {
+        let shared = sibling?.handlers.current.withLock { $0.with(settings) }
         let handlers = Handlers(
-            RequestHandlers(
-                broker: broker, settings: settings, logger: logger, credentials: credentials))
-        let budget = ServerBudget(bytesMax: settings.serverBytesMax)
+            shared
+                ?? RequestHandlers(
+                    broker: broker, settings: settings, logger: logger, credentials: credentials))
+        let budget = sibling?.budget ?? ServerBudget(bytesMax: settings.serverBytesMax)
         var loops: [Loop] = []
         for loop in group.makeIterator() {
             loops.append(

@@ -12,6 +12,8 @@ public struct KafkaSettings: Sendable {
     /// Needed only if addresses are translated on the way. In a cluster of several servers, clients
     /// are told the registered address of each one instead.
     public var advertised: Address?
+    /// The listener's name, which selects the addresses of all servers; `nil` for the default one.
+    public var listenerName: String?
     /// Whether a request for an unknown topic creates it.
     public var autoCreateTopics = true
 
@@ -57,6 +59,9 @@ public struct KafkaSettings: Sendable {
             self.port = port
         }
     }
+
+    /// The listener's name as Kafka's tools show it.
+    var listenerLabel: String { listenerName?.uppercased() ?? "PLAINTEXT" }
 
     /// Creates the default settings.
     public init() {}

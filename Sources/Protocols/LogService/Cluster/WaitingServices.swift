@@ -25,6 +25,7 @@ extension LogServices {
                 HealthService(
                     services: served, drain: drain,
                     checkInterval: LogServiceSettings().healthCheckInterval,
+                    obstacles: { [Readiness.Obstacle.starting.rawValue] },
                     isServing: { _ in false }),
             ],
             drain: drain, interceptors: [], inProcessInterceptors: [], callers: CallerTable())

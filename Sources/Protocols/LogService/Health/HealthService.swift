@@ -10,6 +10,7 @@ struct HealthService: Grpc_Health_V1_Health.ServiceProtocol {
     private let services: [String]
     private let drain: ServiceDrain
     private let checkInterval: Duration
+    private let obstacles: @Sendable () -> [String]
     private let isServing: @Sendable (String) -> Bool
 
     /// Creates a health service.
@@ -17,14 +18,17 @@ struct HealthService: Grpc_Health_V1_Health.ServiceProtocol {
     /// - Parameters:
     ///   - services: The known services; the empty name, for the whole server, is always known.
     ///   - checkInterval: The interval in which a Watch calls `isServing`.
+    ///   - obstacles: The reasons why the server is not ready, for ``LogAPI/ReadinessCheck``.
     ///   - isServing: Whether a service works; the empty name stands for the whole server.
     init(
         services: [String], drain: ServiceDrain, checkInterval: Duration,
+        obstacles: @escaping @Sendable () -> [String] = { [] },
         isServing: @escaping @Sendable (String) -> Bool
     ) {
         self.services = services
         self.drain = drain
         self.checkInterval = checkInterval
+        self.obstacles = obstacles
         self.isServing = isServing
     }
 
@@ -35,6 +39,7 @@ struct HealthService: Grpc_Health_V1_Health.ServiceProtocol {
         guard knows(service) else {
             throw RPCError(code: .notFound, message: "no such service")
         }
+        if service == ReadinessCheck.service { return readiness() }
         return ServerResponse(message: .with { $0.status = status(of: service) })
     }
 
@@ -49,14 +54,26 @@ struct HealthService: Grpc_Health_V1_Health.ServiceProtocol {
         }
     }
 
+    private func readiness() -> ServerResponse<Grpc_Health_V1_HealthCheckResponse> {
+        let words = obstacles()
+        var metadata = Metadata()
+        if !words.isEmpty {
+            metadata.addString(words.joined(separator: ","), forKey: ReadinessCheck.header)
+        }
+        return ServerResponse(
+            message: .with { $0.status = words.isEmpty ? .serving : .notServing },
+            metadata: metadata)
+    }
+
     private func knows(_ service: String) -> Bool {
-        service.isEmpty || services.contains(service)
+        service.isEmpty || service == ReadinessCheck.service || services.contains(service)
     }
 
     private func status(
         of service: String
     ) -> Grpc_Health_V1_HealthCheckResponse.ServingStatus {
-        !drain.hasBegun && isServing(service) ? .serving : .notServing
+        let works = service == ReadinessCheck.service ? obstacles().isEmpty : isServing(service)
+        return !drain.hasBegun && works ? .serving : .notServing
     }
 
     /// Sends the status, then each change of it, until the call ends.

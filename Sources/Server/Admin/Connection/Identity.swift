@@ -20,6 +20,8 @@ struct Identity: RouterMiddleware {
         _ request: Request, context: AdminContext,
         next: @concurrent (Request, AdminContext) async throws -> Response
     ) async throws -> Response {
+        // Probes pass under any `Host`, so a foreign page could use them to try passwords.
+        if Probes.isPublic(request) { return try await next(request, context) }
         var context = context
         // With `tls.mode: optional` the port has connections of both kinds.
         let (isEncrypted, owner) = hasTLS ? try await handshake(of: context.channel) : (false, nil)

@@ -8,7 +8,8 @@ internal import NIOCore
 /// Keeps web pages of others from using the port through the browser of somebody who may.
 ///
 /// - A page cannot read answers: the port sends no CORS headers, and a name that was made to point here
-///   (DNS rebinding) is refused, since `Host` must be an address or a name of this server.
+///   (DNS rebinding) is refused, since `Host` must be an address or a name of this server. Probes are
+///   exempt, since load balancers send any name.
 /// - A page cannot change anything: that takes a header that browsers do not let it send elsewhere.
 struct PortGuard: RouterMiddleware {
     private static let policy = [
@@ -24,7 +25,7 @@ struct PortGuard: RouterMiddleware {
     ) async throws -> Response {
         var response: Response
         do {
-            try check(request)
+            if !Probes.isPublic(request) { try check(request) }
             response = try await next(request, context)
         } catch {
             response = ErrorResponse.make(of: error)
@@ -33,7 +34,7 @@ struct PortGuard: RouterMiddleware {
         response.headers[.xContentTypeOptions] = "nosniff"
         response.headers[.referrerPolicy] = "no-referrer"
         if response.headers[.cacheControl] == nil { response.headers[.cacheControl] = "no-store" }
-        return response
+        return request.method == .head ? response.createHeadResponse() : response
     }
 
     private func check(_ request: Request) throws(HTTPFault) {

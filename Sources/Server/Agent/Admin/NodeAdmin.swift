@@ -8,9 +8,6 @@ internal import Faults
 internal import LogService
 internal import Logging
 internal import Meters
-internal import NIOCore
-internal import NIOPosix
-internal import Sockets
 
 /// The admin port of a node.
 struct NodeAdmin: Sendable {
@@ -18,24 +15,23 @@ struct NodeAdmin: Sendable {
     private let server: AdminServer
     private let services: InnerServices
 
-    /// Listens, unless the settings turn the port off.
+    /// Serves all paths of the port, unless the settings turn it off.
     ///
     /// - Returns: `nil` also if the address cannot be had: records are more important.
     static func start(
         on address: ListenAddress?, _ parts: NodeParts, _ services: LogServices,
-        _ login: PasswordLogin, loops: MultiThreadedEventLoopGroup, connections: ConnectionLimits
+        _ login: PasswordLogin, network: NodeNetwork
     ) async -> NodeAdmin? {
         guard let address else { return nil }
-        let inner = InnerServices(services)
         do {
-            let server = try await AdminServer.start(
-                adminParts(parts, address, inner.calls, login, connections), on: loops,
-                logger: parts.logger)
+            guard let server = try await network.adminServer() else { return nil }
+            let inner = InnerServices(services)
+            network.adminConnections.recordRefusals(in: parts.broker.clients)
+            server.serve(adminParts(parts, inner.calls, login))
             return NodeAdmin(
                 address: ListenAddress(host: address.host, port: server.port), server: server,
                 services: inner)
         } catch {
-            await inner.finish()
             let fault = Listener.fault(error, listeningOn: address, flag: "--admin")
             parts.logger.error(
                 "there is no admin port",
@@ -48,25 +44,12 @@ struct NodeAdmin: Sendable {
     }
 
     private static func adminParts(
-        _ parts: NodeParts, _ address: ListenAddress, _ calls: ServiceCalls,
-        _ login: PasswordLogin, _ connections: ConnectionLimits
+        _ parts: NodeParts, _ calls: ServiceCalls, _ login: PasswordLogin
     ) -> AdminParts {
-        let (broker, tls, gate, logger) = (parts.broker, parts.tls, parts.gate, parts.logger)
-        let advertised = parts.settings.listen.adminAdvertise.lowercased()
+        let (broker, tls) = (parts.broker, parts.tls)
         let guarded = GuardedBroker(broker)
-        let membership = parts.cluster?.membership
         return AdminParts(
-            host: address.host, port: address.port,
-            isOwnName: { $0 == advertised || tls?.isForHost($0) == true },
-            areMetricsPublic: parts.settings.areMetricsPublic, broker: guarded,
-            services: calls, tls: parts.tlsPort(for: .admin),
-            prepare: { channel in
-                try channel.pipeline.syncOperations.addHandlers(
-                    HandshakeFailureLog(
-                        remote: channel.remoteAddress, clients: broker.clients, logger: logger),
-                    ConnectionCount(
-                        connections: connections, clients: broker.clients, logger: logger))
-            },
+            areMetricsPublic: parts.settings.areMetricsPublic, broker: guarded, services: calls,
             login: login,
             requiresAuthentication: {
                 guarded.clientPorts.contains(where: \.requiresAuthentication)
@@ -76,29 +59,7 @@ struct NodeAdmin: Sendable {
                 await broker.add(to: &page)
                 page.addProcess(since: broker.meters.startTime)
                 if let end = tls?.certificateEnd { page.add(.certificateEnd, Double(end)) }
-            },
-            obstacles: { obstacles(of: broker, gate, membership) })
-    }
-
-    private static func obstacles(
-        of broker: Broker, _ gate: ClientGate, _ membership: StoreMembership?
-    ) -> [AdminParts.Obstacle] {
-        var obstacles: [AdminParts.Obstacle] = []
-        if !gate.isOpen {
-            obstacles.append(.init("starting", "the server waits for the state of its cluster"))
-        } else if !broker.reachesCluster {
-            obstacles.append(.init("isolated", "the server does not reach most of its cluster"))
-        } else if let membership,
-            broker.clusterState.server(membership.server)?.start?.id != membership.start
-        {
-            // Its own connections do not show that the controller reaches it.
-            obstacles.append(.init("starting", "the server has not caught up with its cluster"))
-        }
-        if case .critical(let free) = broker.diskState {
-            obstacles.append(
-                .init("full", "the disk has \(free) free bytes, and the server takes no records"))
-        }
-        return obstacles
+            })
     }
 
     /// Takes no more requests.

@@ -9,6 +9,8 @@ internal import Synchronization
 struct Addresses: Sendable {
     var grpc: ListenAddress
     var kafka: ListenAddress?
+    /// The named Kafka listeners, sorted by name.
+    var namedKafka: [NamedKafkaPort] = []
     /// The address of the admin port.
     var admin: ListenAddress?
     /// The address for the other servers.
@@ -27,6 +29,12 @@ struct Addresses: Sendable {
                 address, of: "listen.kafka.address",
                 allowPlaintext: node.allowsPlaintext(on: .kafka))
         }
+        for var port in node.namedKafkaPorts {
+            port.address = try Listener.resolve(
+                port.address, of: port.key("address"),
+                allowPlaintext: node.allowsRemoteClients(on: port))
+            namedKafka.append(port)
+        }
         if let address = settings.adminAddress {
             admin = try Listener.resolve(
                 address, of: "listen.admin.address",
@@ -42,18 +50,23 @@ struct Addresses: Sendable {
 
     /// The addresses where clients on other machines may connect without TLS.
     func open(_ tls: TLSSettings) -> [ListenAddress] {
-        let ports: [(ListenAddress?, TLSProtocol)] = [
-            (grpc, .grpc), (kafka, .kafka), (admin, .admin),
+        let ports: [(ListenAddress?, TLSSettings.Mode)] = [
+            (grpc, tls.mode(of: .grpc)), (kafka, tls.mode(of: .kafka)),
+            (admin, tls.mode(of: .admin)),
         ]
-        return ports.compactMap { address, port in
-            tls.mode(of: port) == .required || address?.isLoopback == true ? nil : address
+        let named: [(ListenAddress?, TLSSettings.Mode)] = namedKafka.map {
+            ($0.address, $0.tlsMode)
+        }
+        return (ports + named).compactMap { address, mode in
+            mode == .required || address?.isLoopback == true ? nil : address
         }
     }
 
     /// How clients may connect without TLS.
     func plaintext(_ tls: TLSSettings) -> ServerReport.Plaintext {
         let ports: [TLSProtocol] = kafka == nil ? [.grpc] : [.grpc, .kafka]
-        if ports.contains(where: { tls.mode(of: $0) == .optional }) { return .optional }
+        let modes = ports.map(tls.mode(of:)) + namedKafka.map(\.tlsMode)
+        if modes.contains(.optional) { return .optional }
         return open(tls).isEmpty ? .refused : .open
     }
 }

@@ -39,6 +39,11 @@ final class ConnectionLimits: Sendable {
     /// The number of open connections.
     var count: Int { state.withLock { $0.total } }
 
+    /// Whether another connection from an address would be accepted.
+    func hasRoom(for peer: Peer) -> Bool {
+        state.withLock { $0.total < $0.totalMax && $0.byPeer[peer, default: 0] < $0.perAddressMax }
+    }
+
     /// Counts a new connection, or returns why it is refused.
     func open(_ peer: Peer) -> Refusal? {
         state.withLock { state in

@@ -115,5 +115,6 @@ extension ServerStart {
             grpcAddress: tags[ClusterMember.TagName.grpc] ?? "",
             kafkaAddress: tags[ClusterMember.TagName.kafka] ?? "", rack: parts.settings.rack,
             release: Release.number, featureLevel: Release.featureLevel)
+        namedListeners = node.kafka?.announced ?? []
     }
 }

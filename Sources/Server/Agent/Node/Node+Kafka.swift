@@ -2,39 +2,12 @@
 
 internal import BrokerRuntime
 internal import Bytes
-internal import Encryption
-internal import Faults
 internal import KafkaService
 internal import Logging
 internal import NIOCore
-internal import NIOPosix
 internal import Sockets
 
-/// The Kafka port of a node.
 extension Node {
-    /// Listens for Kafka clients, if the settings say so.
-    static func listenForKafka(
-        on address: ListenAddress?, _ parts: NodeParts, loops: MultiThreadedEventLoopGroup,
-        connections: ConnectionLimits
-    ) async throws(Fault) -> KafkaListener? {
-        guard let address else { return nil }
-        let (logger, tls, broker) = (parts.logger, parts.tlsPort(for: .kafka), parts.broker)
-        do {
-            return try await KafkaListener.start(
-                host: address.host, port: address.port, broker: broker,
-                settings: parts.settings.kafkaService(clusterID: parts.clusterID),
-                logger: logger, on: loops, guardListener: parts.gate.guardListener,
-                prepare: { channel in
-                    try channel.pipeline.syncOperations.addHandler(
-                        ConnectionCount(
-                            connections: connections, clients: broker.clients, logger: logger))
-                    try tls?.secure(channel)
-                })
-        } catch {
-            throw Listener.fault(error, listeningOn: address, flag: "--kafka")
-        }
-    }
-
     /// The store's id in the form of a Kafka cluster id: 128 bits as base64 without padding, in the
     /// alphabet for URLs.
     static func clusterID(of storeID: String) -> String {
@@ -44,15 +17,16 @@ extension Node {
 }
 
 extension Settings {
-    /// The settings of the Kafka listener.
-    func kafkaService(clusterID: String) -> KafkaSettings {
+    /// The settings of a named Kafka listener, or of the default one.
+    func kafkaService(clusterID: String, named port: NamedKafkaPort? = nil) -> KafkaSettings {
         var service = KafkaSettings()
         service.clusterID = clusterID
         service.autoCreateTopics = kafka.autoCreateTopics
-        service.saslMechanisms = kafka.saslMechanisms
+        service.saslMechanisms = port?.saslMechanisms ?? kafka.saslMechanisms
+        service.listenerName = port?.name
         service.saslSessionMax = kafka.saslSessionMax
         service.requiresAuthentication = requiresAuthentication
-        service.advertised = ListenAddress(listen.kafkaAdvertise).map {
+        service.advertised = ListenAddress(port?.advertise ?? listen.kafkaAdvertise).map {
             KafkaSettings.Address(host: $0.host, port: Int32($0.port))
         }
         service.requestBytesMax = kafka.requestBytes

@@ -7,7 +7,6 @@ internal import Encryption
 internal import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
-internal import KafkaService
 internal import LogService
 internal import Logging
 internal import Meters
@@ -90,75 +89,64 @@ extension Node {
     }
 
     /// Listens for clients and the other servers, and publishes the addresses by gossip.
-    static func listen(_ parts: NodeParts) async throws(Fault) -> Node {
-        let settings = parts.settings
-        let connections = ConnectionLimits(
-            perAddressMax: settings.limits.connectionsPerAddress,
-            totalMax: connectionsMax(settings.limits, logger: parts.logger))
+    static func listen(_ parts: NodeParts, on network: NodeNetwork) async throws(Fault) -> Node {
+        let (settings, loops, connections) = (parts.settings, network.loops, network.connections)
         let bound = BoundAddress(advertised: settings.listen.grpcAdvertise)
         publishClientPorts(of: settings, to: parts.broker, logger: parts.logger)
         let login = passwordLogin(of: parts.broker)
         let services = LogServices.make(
-            broker: parts.broker, settings: parts.serviceSettings(at: bound),
+            broker: parts.broker, settings: parts.serviceSettings(at: bound, network.readiness),
             servers: parts.servers, gossip: parts.gossip ?? absentGossip(settings),
             security: parts.relaySecurity, login: login)
         let tls = parts.tlsPort(for: .grpc)
         let config = TransportSettings.make(
             settings.limits, connections: connections, callers: services.callers,
             clients: parts.broker.clients, tls: tls, logger: parts.logger)
-        let loops = MultiThreadedEventLoopGroup(numberOfThreads: ThreadCounts(settings).eventLoops)
+        let (server, serving, port) = try await serve(
+            services, config: config, on: parts.addresses.grpc, tls: tls, loops: loops,
+            gate: parts.gate)
+        var addresses = parts.addresses
+        addresses.grpc.port = port
+        bound.set(addresses.grpc)
+        var kafka: KafkaListeners?
         do throws(Fault) {
-            let (server, serving, port) = try await serve(
-                services, config: config, on: parts.addresses.grpc, tls: tls, loops: loops,
-                gate: parts.gate)
-            var addresses = parts.addresses
-            addresses.grpc.port = port
-            bound.set(addresses.grpc)
-            var kafka: KafkaListener?
-            do throws(Fault) {
-                // Before Kafka's clients come, who ask for leaders: the other servers know them.
-                if let cluster = parts.cluster, let peers = addresses.peers {
-                    addresses.peers?.port = try await cluster.listen(
-                        for: parts.broker, members: parts.servers
-                    ) { port in
-                        ServerTags.announced(
-                            ListenAddress(host: peers.host, port: port),
-                            settings.listen.peersAdvertise, host: parts.host)
-                    }
-                    cluster.followKeys(settings.gossip)
-                    if let gossip = parts.gossip {
-                        cluster.inviteLostServers(to: settings.clusterName, gossip)
-                    }
+            // Before Kafka's clients come, who ask for leaders: the other servers know them.
+            if let cluster = parts.cluster, let peers = addresses.peers {
+                addresses.peers?.port = try await cluster.listen(
+                    for: parts.broker, members: parts.servers
+                ) { port in
+                    ServerTags.announced(
+                        ListenAddress(host: peers.host, port: port),
+                        settings.listen.peersAdvertise, host: parts.host)
                 }
-                kafka = try await listenForKafka(
-                    on: addresses.kafka, parts, loops: loops, connections: connections)
-                if let kafka { addresses.kafka?.port = kafka.port }
-                addresses.gossip = try await parts.gossip?.publish(
-                    ServerTags(addresses, parts).tags(host: parts.host))
-            } catch {
-                await kafka?.close()
-                server.beginGracefulShutdown()
-                _ = await serving.result
-                throw error
+                cluster.followKeys(settings.gossip)
+                if let gossip = parts.gossip {
+                    cluster.inviteLostServers(to: settings.clusterName, gossip)
+                }
             }
-            let local = await LocalServer(services, of: parts, on: loops)
-            let admin = await NodeAdmin.start(
-                on: addresses.admin, parts, services, login, loops: loops, connections: connections)
-            addresses.admin = admin?.address
-            LoopWatch.start(on: loops, parts.broker.meters)
-            parts.broker.requests.setLogging(settings.log.hasRequests)
-            log(addresses, parts)
-            return Node(
-                parts,
-                Listeners(
-                    addresses: addresses, server: server, serving: serving, local: local,
-                    kafka: kafka, admin: admin, drain: services.drain, loops: loops,
-                    connections: connections))
+            kafka = try await KafkaListeners(parts, loops: loops, connections: connections)
+            if let port = kafka?.port { addresses.kafka?.port = port }
+            addresses.gossip = try await parts.gossip?.publish(
+                ServerTags(addresses, parts).tags(host: parts.host))
         } catch {
-            // Nothing runs on the loops, so this cannot fail.
-            try? await loops.shutdownGracefully()
+            await kafka?.close()
+            server.beginGracefulShutdown()
+            _ = await serving.result
             throw error
         }
+        let local = await LocalServer(services, of: parts, on: loops)
+        let admin = await NodeAdmin.start(
+            on: addresses.admin, parts, services, login, network: network)
+        addresses.admin = admin?.address
+        LoopWatch.start(on: loops, parts.broker.meters)
+        parts.broker.requests.setLogging(settings.log.hasRequests)
+        network.readiness.follow(parts)
+        log(addresses, parts)
+        return Node(
+            parts,
+            Listeners(
+                addresses: addresses, server: server, serving: serving, local: local,
+                kafka: kafka, admin: admin, drain: services.drain, network: network))
     }
 
     /// The connections that the settings allow, or fewer if the process has no descriptors for them.

@@ -6,7 +6,6 @@ internal import Encryption
 public import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
-internal import KafkaService
 internal import LogService
 public import Logging
 internal import NIOCore
@@ -17,7 +16,7 @@ public import Telemetry
 
 /// One node: its broker, the gRPC server and the Kafka listener in front of it, and its gossip.
 ///
-///     start: look up the address ──▶ open the broker ──▶ create the book's topic ──▶ listen ──▶ gossip
+///     start: answer probes ──▶ open the broker ──▶ create the book's topic ──▶ listen ──▶ gossip
 ///     stop:  streams end ──▶ no new calls ──▶ calls finish, or are cut ──▶ the broker closes
 ///            leave the others ────────────────────────────────────┘
 ///
@@ -50,8 +49,9 @@ public final class Node: Service, Sendable {
     private let serving: Task<Void, any Error>
     /// The server on the socket in the data directory; `nil` without one, and once it has ended.
     private let local: Mutex<LocalServer?>
-    private let kafka: KafkaListener?
+    let kafka: KafkaListeners?
     private let admin: NodeAdmin?
+    private let readiness: NodeReadiness
     let gossip: NodeGossip?
     let cluster: NodeCluster?
     /// The id of the cluster, as Kafka's clients see it.
@@ -64,6 +64,8 @@ public final class Node: Service, Sendable {
     /// `nil` where the cluster's access rules decide.
     private let casbin: CasbinFiles?
     private let graceSetting: Mutex<Duration>
+    /// `shutdown.wait`.
+    let stopWait: Duration
     let logger: Logger
     private let isStopping = Mutex(false)
     /// Gives the node's partitions to other servers, and then ends the listeners.
@@ -101,7 +103,15 @@ public final class Node: Service, Sendable {
         let preparation = try await BlockingWork.run { () throws(Fault) in
             try NodePreparation(settings, on: fileSystem, logger: logger)
         }
-        var parts = try await open(preparation, settings, logger: logger)
+        let network = await NodeNetwork(preparation, settings, logger: logger)
+        var parts: NodeParts
+        do throws(Fault) {
+            try await AdvertisedName.waitUntilResolved(settings.gossip, logger: logger)
+            parts = try await open(preparation, settings, logger: logger)
+        } catch {
+            await network.close()
+            throw error
+        }
         parts.output = output
         let node: Node
         do throws(Fault) {
@@ -117,8 +127,9 @@ public final class Node: Service, Sendable {
                 try await createBookTopic(settings.bookTopic, in: parts.broker)
             }
             beforeListening()
-            node = try await listen(parts)
+            node = try await listen(parts, on: network)
         } catch {
+            await network.close()
             await parts.close()
             throw error
         }
@@ -137,7 +148,7 @@ public final class Node: Service, Sendable {
             await withGracefulShutdownHandler {
                 await serving.result
             } onGracefulShutdown: {
-                self.stop()
+                self.stopWhenDispensable()
             }
         } onCancel: {
             stop(leaves: false)
@@ -173,7 +184,7 @@ public final class Node: Service, Sendable {
         }
     }
 
-    /// Stops as a graceful shutdown does; ``run()`` returns when all is closed.
+    /// Stops gracefully, without `shutdown.wait`; ``run()`` returns when all is closed.
     ///
     /// Streams end at once. Other calls may finish; after four fifths of `shutdown.grace` the rest
     /// are cancelled, and the remaining time is for the broker. Meanwhile the node leaves its
@@ -185,6 +196,9 @@ public final class Node: Service, Sendable {
         guard !isAskedToStop else { return }
         logger.critical("the server stops", metadata: ["error": "\(fault)"])
         failure.withLock { $0 = fault }
+        if fault.message == PeerJudge.removal(of: broker.serverNumber).reason {
+            readiness.noteRemoval()
+        }
         stop()
     }
 
@@ -206,6 +220,7 @@ public final class Node: Service, Sendable {
             return true
         }
         guard isFirst else { return }
+        broker.noteStopRequest()
         logger.info("stopping", metadata: ["connections": .stringConvertible(connections.count)])
         if leaves { gossip?.beginLeaving(within: leavingTime) }
         guard leaves, broker.servers.count > 1 else { return endServing() }
@@ -247,7 +262,7 @@ public final class Node: Service, Sendable {
             perAddress: settings.limits.connectionsPerAddress,
             total: Self.connectionsMax(settings.limits, logger: logger))
         Self.publishClientPorts(of: settings, to: broker, logger: logger)
-        kafka?.apply(settings.kafkaService(clusterID: clusterID))
+        kafka?.apply(settings, clusterID: clusterID)
         tls?.refresh()
         casbin?.refresh()
     }
@@ -273,11 +288,10 @@ public final class Node: Service, Sendable {
         var server: Server
         var serving: Task<Void, any Error>
         var local: LocalServer?
-        var kafka: KafkaListener?
+        var kafka: KafkaListeners?
         var admin: NodeAdmin?
         var drain: ServiceDrain
-        var loops: MultiThreadedEventLoopGroup
-        var connections: ConnectionLimits
+        var network: NodeNetwork
     }
 
     init(_ parts: NodeParts, _ listeners: Listeners) {
@@ -298,10 +312,12 @@ public final class Node: Service, Sendable {
         serving = listeners.serving
         local = Mutex(listeners.local)
         drain = listeners.drain
-        loops = listeners.loops
-        connections = listeners.connections
+        loops = listeners.network.loops
+        connections = listeners.network.connections
+        readiness = listeners.network.readiness
         tls = parts.tls
         casbin = parts.casbin
+        stopWait = parts.settings.shutdownWait
         graceSetting = Mutex(parts.settings.shutdownGrace)
         logger = parts.logger
     }

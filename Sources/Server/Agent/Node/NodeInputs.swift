@@ -58,7 +58,9 @@ struct NodeInputs: Sendable {
 
     private static func tls(_ settings: Settings, _ logger: Logger) throws(Fault) -> TLSContexts? {
         let tls = settings.tls
-        guard tls.isOn else { return nil }
+        guard tls.isOn || settings.namedKafkaPorts.contains(where: { $0.tlsMode != .off }) else {
+            return nil
+        }
         let contexts = try TLSContexts(
             tls.files,
             for: .server(asking: tls.clients(of: .grpc), ofKafka: tls.clients(of: .kafka)),

@@ -96,11 +96,13 @@ struct NodeParts: Sendable {
     }
 
     /// The settings of the gRPC services.
-    func serviceSettings(at address: BoundAddress) -> LogServiceSettings {
+    func serviceSettings(at address: BoundAddress, _ readiness: NodeReadiness) -> LogServiceSettings
+    {
         var service = LogServiceSettings()
         service.bookTopic = settings.bookTopic
         service.requiresAuthentication = settings.requiresAuthentication
         service.advertisedAddress = { address.text }
+        service.obstacles = { readiness.obstacles.map(\.rawValue) }
         if let output {
             service.setLogLevel = { name in
                 guard let level = Logger.Level(settingText: name) else { return false }

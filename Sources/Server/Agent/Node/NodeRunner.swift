@@ -12,9 +12,10 @@ public import Telemetry
 public enum NodeRunner {
     /// Starts a node and serves until SIGTERM or SIGINT, then stops gracefully.
     ///
-    /// A second signal, or one before the node listens, ends the process at once with status 128 plus
-    /// the signal's number. Acknowledged records are not lost by that. A stop that takes longer than
-    /// `shutdown.grace` ends the process with status 1.
+    /// With `shutdown.wait` the stop begins when the cluster can do without the node, or at a second
+    /// signal. A signal during the stop, or before the node listens, ends the process at once with
+    /// status 128 plus the signal's number. Acknowledged records are not lost by that. A stop that
+    /// takes longer than `shutdown.grace` ends the process with status 1.
     ///
     /// SIGHUP reloads the settings. Without `reload` it stops the node as SIGTERM does, since the
     /// terminal is gone, unless the process was started with SIGHUP ignored, as by `nohup`.
@@ -189,11 +190,14 @@ private final class Stopper: Sendable {
         /// Clients may connect, so the node is stopped gracefully once its start has returned.
         case listening(grace: Duration)
         case serving([Node])
+        /// The node serves until its cluster can do without it.
+        case waiting(Node)
         case stopping
         case stopped
     }
 
     private enum Action {
+        case wait(Node)
         case stop([Node], grace: Duration)
         case exit
         case nothing
@@ -234,22 +238,42 @@ private final class Stopper: Sendable {
             case .listening(let grace):
                 state = .stopping
                 return .stop([], grace: grace)
+            case .serving(let nodes) where nodes.count == 1:
+                state = .waiting(nodes[0])
+                return .wait(nodes[0])
+            case .waiting(let node):
+                state = .stopping
+                return .stop([node], grace: node.grace)
             case .serving(let nodes):
                 state = .stopping
                 return .stop(nodes, grace: nodes.map(\.grace).max() ?? .zero)
             }
         }
         switch action {
-        case .stop(let nodes, let grace):
-            let deadline = DispatchTime.now() + .milliseconds(Int(grace.milliseconds))
-            DispatchQueue(label: "cordwood.grace").asyncAfter(deadline: deadline) {
-                self.cut(after: grace)
-            }
-            onStop()
-            for node in nodes { node.stop() }
+        case .wait(let node): node.whenDispensable { self.endWait() }
+        case .stop(let nodes, let grace): stop(nodes, within: grace)
         case .exit: _exit(128 + number)
         case .nothing: break
         }
+    }
+
+    /// Begins the stop, unless it has begun.
+    private func endWait() {
+        let node = state.withLock { state -> Node? in
+            guard case .waiting(let node) = state else { return nil }
+            state = .stopping
+            return node
+        }
+        if let node { stop([node], within: node.grace) }
+    }
+
+    private func stop(_ nodes: [Node], within grace: Duration) {
+        let deadline = DispatchTime.now() + .milliseconds(Int(grace.milliseconds))
+        DispatchQueue(label: "cordwood.grace").asyncAfter(deadline: deadline) {
+            self.cut(after: grace)
+        }
+        onStop()
+        for node in nodes { node.stop() }
     }
 
     /// Ends the process if it is still stopping.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Encryption
 internal import Faults
 internal import Glibc
+internal import PosixDisk
 
 /// A small file with secrets, which a setting names.
 ///
@@ -25,13 +27,13 @@ struct SecretFile {
             throw refusal("cannot be read: \(String(cString: strerror(errno)))")
         }
         defer { close(descriptor) }
-        var status = stat()
-        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+        guard let mode = FilePermissions.ofRegularFile(descriptor) else {
             throw refusal("is no file")
         }
-        guard status.st_mode & 0o007 == 0 else {
+        guard mode & 0o007 == 0 else {
             throw Fault(
-                .invalidValue, "\(key): \(path) can be read by everybody", hint: "chmod o= \(path)")
+                .invalidValue, "\(key): \(path) can be read by everybody",
+                hint: SecretMode.remedy(for: path))
         }
         var bytes = [UInt8](repeating: 0, count: Self.sizeMax + 1)
         var count = 0

@@ -4,6 +4,7 @@ internal import Bytes
 internal import ClusterCore
 internal import Crypto
 internal import Encryption
+internal import Sasl
 
 extension Settings {
     /// The values that the cluster's status compares between servers; equal settings give equal texts.
@@ -15,7 +16,10 @@ extension Settings {
             TopicOverride(
                 name: ServerSettingsReview.recordLimitName,
                 value: SettingText.text(bytes: limits.recordBytes)))
+        let named = namedKafkaPorts.flatMap(Self.sharedValues)
+        values += named
         guard listen.kafkaAddress != nil else {
+            if !named.isEmpty { return values.filter { $0.name != "kafka.sasl.mechanisms" } }
             // The status names the missing listener. The server still coordinates groups.
             return values.filter {
                 !$0.name.hasPrefix("kafka.") || $0.name.hasPrefix("kafka.groups.")
@@ -26,6 +30,14 @@ extension Settings {
         let mode = tls.mode(of: .kafka)
         return mode == .optional
             ? values : values + [TopicOverride(name: "tls.kafka.mode", value: mode.rawValue)]
+    }
+
+    /// The values in effect; the status also learns from them which listeners a server has.
+    private static func sharedValues(of port: NamedKafkaPort) -> [TopicOverride] {
+        let mechanisms = Set(port.saslMechanisms.map(\.rawValue)).sorted().joined(separator: ", ")
+        let sasl = TopicOverride(name: port.key("sasl.mechanisms"), value: mechanisms)
+        let mode = TopicOverride(name: port.key("tls.mode"), value: port.tlsMode.rawValue)
+        return port.tlsMode == .optional ? [sasl] : [sasl, mode]
     }
 
     private func sharedValue(of definition: SettingDefinition) -> String {

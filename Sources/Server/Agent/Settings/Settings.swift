@@ -68,7 +68,7 @@ public struct Settings: Sendable, Equatable {
     public var telemetry = TelemetrySettings()
     /// How long a stop may take.
     public var shutdownGrace = Duration.seconds(10)
-    /// How long a server that is asked to stop waits for the controller's grant; 0 for no wait.
+    /// How long a server that is asked to stop keeps serving while a majority needs it; 0 for no wait.
     public var shutdownWait = Duration.zero
 
     /// The defaults of `cordwood serve`.
@@ -94,6 +94,8 @@ public struct ListenSettings: Sendable, Equatable {
     /// The address that Kafka clients are told to connect to; empty for the one that each has
     /// reached.
     public var kafkaAdvertise = ""
+    /// Further Kafka listeners, by name.
+    public var namedKafka: [String: NamedKafkaSettings] = [:]
     /// Address and port for the other servers of the cluster; port 0 for any free port, `nil` for a
     /// server that works alone.
     public var peersAddress: ListenAddress?

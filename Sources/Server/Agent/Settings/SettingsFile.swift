@@ -61,8 +61,13 @@ public struct SettingsFile {
     }
 
     /// A fault for each key whose name does not exist.
-    public var unknownKeys: [Fault] {
-        keys.filter { !names.contains($0.name) }.map { key in
+    public var unknownKeys: [Fault] { unknownKeys(among: names) }
+
+    /// The same for names that depend on the file's content.
+    func unknownKeys(among names: [String]) -> [Fault] {
+        keys.filter { key in
+            !names.contains { $0 == key.name || key.isNull && $0.hasPrefix("\(key.name).") }
+        }.map { key in
             let source = SettingSource.file(path: path, line: key.line)
             return SettingsLoader.unknown(key.name, "\(source)", among: names)
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import Configuration
 public import Faults
 internal import Glibc
@@ -81,20 +82,23 @@ public struct SettingsLoader: Sendable {
         var settingsFile: SettingsFile?
         if let file {
             do {
-                settingsFile = try SettingsFile(
-                    path: file, names: SettingsTable.definitions.map(\.key))
+                settingsFile = try SettingsFile(path: file, names: SettingsReference.keys)
             } catch {
                 faults.append(error)
             }
         }
-        faults += unknownKeys(in: settingsFile)
+        let listeners = SettingsTable.listenerNames(
+            inKeys: (settingsFile?.keys.map(\.name) ?? []) + Array(flags.keys),
+            variables: Array(environment.keys))
+        let definitions = SettingsTable.definitions + listeners.flatMap(SettingsTable.namedKafka)
+        faults += unknownKeys(in: settingsFile, among: definitions)
 
         let openTelemetry = openTelemetryVariables(over: settingsFile)
         let layers = layers(over: settingsFile, openTelemetry)
         var settings = defaults
         settings.telemetry.variables = openTelemetry
         var entries: [LoadedSettings.Entry] = []
-        for definition in SettingsTable.definitions {
+        for definition in definitions {
             var source = SettingSource.defaults
             do {
                 if let found = try value(of: definition, in: layers) {
@@ -255,13 +259,15 @@ extension SettingsLoader {
             hint: "Give \(mismatch.expected).\(note)")
     }
 
-    private func unknownKeys(in file: SettingsFile?) -> [Fault] {
-        let names = SettingsTable.definitions.map(\.key)
-        var faults = file?.unknownKeys ?? []
-        let variables = SettingsTable.definitions.map(\.variable)
+    private func unknownKeys(in file: SettingsFile?, among definitions: [SettingDefinition])
+        -> [Fault]
+    {
+        let names = definitions.map(\.key)
+        var faults = file?.unknownKeys(among: names) ?? []
+        let variables = definitions.map(\.variable)
         for variable in environment.keys.sorted() {
             guard !variables.contains(variable), !Self.commandVariables.contains(variable),
-                !Self.isServiceLink(variable)
+                !Self.isServiceLink(variable, value: environment[variable] ?? "")
             else { continue }
             faults.append(Self.unknown(variable, "environment", among: variables))
         }
@@ -272,19 +278,34 @@ extension SettingsLoader {
     }
 
     static func unknown(_ name: String, _ place: String, among names: [String]) -> Fault {
+        if let listener = NamedListener.name(inKey: name), !SettingsTable.isListenerName(listener) {
+            return Fault(
+                .unknownKey, "\(place): there is no key \(name)",
+                hint: "The name of a listener is \(SettingsTable.listenerNameRange).")
+        }
         let nearest = NearestName.find(name, among: names)
         return Fault(
             .unknownKey, "\(place): there is no key \(name)",
             hint: nearest.map { "Did you mean \($0)?" })
     }
 
-    /// Whether Kubernetes set a variable for a service with the name cordwood.
+    /// Whether Kubernetes set a variable for a Service whose name begins with cordwood.
     ///
-    /// Every container beside the service gets such variables, for example
-    /// `CORDWOOD_PORT_8400_TCP_ADDR`.
-    static func isServiceLink(_ variable: String) -> Bool {
-        let name = variable.dropFirst("CORDWOOD_".count)
-        return name == "PORT" || name == "SERVICE_HOST" || name.hasPrefix("SERVICE_PORT")
-            || name.hasPrefix("PORT_")
+    /// Every container in its namespace gets such variables, for example
+    /// `CORDWOOD_KAFKA_PORT_9092_TCP_ADDR`. The value tells the link `CORDWOOD_KAFKA_PORT=tcp://…` from a
+    /// mistaken `CORDWOOD_KAFKA_PORT=9092`.
+    static func isServiceLink(_ variable: String, value: String) -> Bool {
+        let words = variable.split(separator: "_").dropFirst().map(String.init)
+        let protocols = ["TCP", "UDP", "SCTP"]
+        if words.first == "PORT" || variable.hasSuffix("_SERVICE_HOST") { return true }
+        return words.indices.contains { place in
+            guard words[place] == "PORT" else { return false }
+            if words[place - 1] == "SERVICE" { return true }
+            let rest = Array(words[(place + 1)...])
+            if rest.isEmpty {
+                return protocols.contains { value.uppercased().hasPrefix("\($0)://") }
+            }
+            return rest.count >= 2 && UInt16(rest[0]) != nil && protocols.contains(rest[1])
+        }
     }
 }

@@ -5,7 +5,9 @@ internal import ClusterCore
 /// Prints the documentation of all settings from the ``SettingsTable``.
 public enum SettingsReference {
     /// All keys, in the order of the reference page.
-    public static var keys: [String] { SettingsTable.definitions.map(\.key) }
+    public static var keys: [String] { sections.flatMap(\.definitions).map(\.key) }
+
+    private static let sections = SettingsTable.sections + [SettingsTable.namedKafkaSection]
 
     /// A complete file with each key's meaning, range and default.
     public static func exampleYAML(defaults: Settings = Settings()) -> String {
@@ -33,6 +35,13 @@ public enum SettingsReference {
                 let value = yaml(definition.read(defaults))
                 lines.append("\(margin)\(words[words.count - 1]): \(value)")
             }
+        }
+        // Comments only: no such listener exists by default.
+        lines += ["", "# --- \(SettingsTable.namedKafkaSection.title) ---"]
+        for definition in SettingsTable.namedKafkaSection.definitions {
+            lines += [""] + wrap(definition.about, width: 88).map { "# \($0)" }
+            lines.append("# \(definition.variable): \(definition.range)")
+            lines.append("# \(definition.key): \(yaml(definition.read(defaults)))")
         }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -67,7 +76,7 @@ public enum SettingsReference {
             "\"Reloaded on SIGHUP\". Open Kafka connections keep their settings. The log names the settings",
             "that changed and those that need a restart. If the file is invalid, the old settings stay.",
         ]
-        for section in SettingsTable.sections {
+        for section in sections {
             lines += ["", "## \(section.title)"]
             for definition in section.definitions {
                 let value = definition.read(defaults)

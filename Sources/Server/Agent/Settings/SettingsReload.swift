@@ -30,7 +30,13 @@ public final class SettingsReload: Sendable {
     ///
     /// Blocks. If any setting is invalid, the old settings stay.
     func perform(on node: Node, logger: Logger) {
-        let (loaded, faults) = loader.read()
+        let (loaded, invalid) = loader.read()
+        let change = running.withLock { running in
+            let change = SettingsChange(from: running, to: loaded.settings)
+            if invalid.isEmpty, change.faults.isEmpty { running = change.settings }
+            return change
+        }
+        let faults = invalid.isEmpty ? change.faults : invalid
         guard faults.isEmpty else {
             for fault in faults {
                 logger.error(
@@ -42,22 +48,7 @@ public final class SettingsReload: Sendable {
             }
             return
         }
-        var taken: [String] = []
-        var waiting: [String] = []
-        let settings = running.withLock { running in
-            for definition in SettingsTable.definitions {
-                let (old, new) = (definition.read(running), definition.read(loaded.settings))
-                guard old != new else { continue }
-                let change = "\(definition.key): \(old) → \(new)"
-                if definition.isReloaded {
-                    definition.copy(loaded.settings, &running)
-                    taken.append(change)
-                } else {
-                    waiting.append(change)
-                }
-            }
-            return running
-        }
+        let (settings, taken, waiting) = (change.settings, change.taken, change.waiting)
         node.apply(settings)
         output.setLevel(settings.log.level)
         logger.notice(

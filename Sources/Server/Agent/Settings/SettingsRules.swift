@@ -6,7 +6,7 @@ internal import Faults
 
 /// Rules for values that depend on each other.
 enum SettingsRules {
-    private struct Rule {
+    struct Rule {
         /// The keys concerned; the first is the one to change.
         var keys: [String]
         /// The condition, such as `disk.low must be disk.critical or more`.
@@ -22,7 +22,7 @@ enum SettingsRules {
         """
 
     private static var rules: [Rule] {
-        limits + listeners + advertised + tls + access + kafka + gossip
+        limits + listeners + advertised + tls + access + kafka + gossip + discovery
     }
 
     private static var limits: [Rule] {
@@ -104,18 +104,20 @@ enum SettingsRules {
             ("listen.kafka.advertise", \.kafkaAdvertise),
             ("listen.peers.advertise", \.peersAdvertise),
         ]
-        return keys.map { key, path in
-            Rule(
-                keys: [key], demand: "\(key) must be one address and port, which others can dial",
-                hint:
-                    "Give the address that others reach this server at, or leave the setting out.",
-                holds: { settings in
-                    guard let address = ListenAddress(settings.listen[keyPath: path]) else {
-                        return true
-                    }
-                    return !address.isUnspecified && address.port != 0
-                })
-        }
+        return keys.map { dialable($0.0, $0.1) }
+    }
+
+    /// The rule for an advertised address.
+    static func dialable(_ key: String, _ path: KeyPath<ListenSettings, String>) -> Rule {
+        Rule(
+            keys: [key], demand: "\(key) must be one address and port, which others can dial",
+            hint: "Give the address that others reach this server at, or leave the setting out.",
+            holds: { settings in
+                guard let address = ListenAddress(settings.listen[keyPath: path]) else {
+                    return true
+                }
+                return !address.isUnspecified && address.port != 0
+            })
     }
 
     private static var tls: [Rule] {
@@ -184,7 +186,8 @@ enum SettingsRules {
                     """,
                 holds: { settings in
                     !settings.requiresAuthentication
-                        || settings.clientPorts.allSatisfy(\.requiresAuthentication)
+                        || settings.listen.kafkaAddress == nil
+                        || settings.kafkaRequiresAuthentication
                 }),
         ]
     }
@@ -259,9 +262,27 @@ enum SettingsRules {
         ]
     }
 
+    private static var discovery: [Rule] {
+        [
+            Rule(
+                keys: ["gossip.discover", "gossip.seeds"],
+                demand: "gossip.discover needs gossip.seeds",
+                hint: "Name the servers that found the cluster in gossip.seeds.",
+                holds: { $0.gossip.discover.isEmpty || !$0.gossip.seeds.isEmpty }),
+            Rule(
+                keys: ["gossip.discover", "gossip.bind", "gossip.advertise"],
+                demand: "servers elsewhere cannot reach this one at a loopback address",
+                hint: "Set gossip.bind or gossip.advertise to an address of the network.",
+                holds: { settings in
+                    settings.gossip.advertised?.isLoopback != true
+                        || GossipAddress.parse(settings.gossip.discover)?.isLoopback != false
+                }),
+        ]
+    }
+
     /// A fault for each rule that does not hold.
     static func broken(in loaded: LoadedSettings) -> [Fault] {
-        rules.filter { !$0.holds(loaded.settings) }.map { rule in
+        (rules + namedKafka(in: loaded)).filter { !$0.holds(loaded.settings) }.map { rule in
             let values = rule.keys.compactMap { key in
                 loaded.entries.first { $0.key == key }
                     .map { "\($0.key) is \($0.value) (\($0.source))" }

@@ -87,7 +87,7 @@ extension SettingsTable {
                 answer before a cluster is founded, so seeds that have all lost their data join the \
                 remaining servers.
                 """,
-            isValid: { $0.isEmpty || !$0.contains(",") && GossipAddress.list($0)?.count == 1 }),
+            isValid: { $0.isEmpty || GossipAddress.parse($0) != nil }),
         .choice(
             "gossip.profile", \.gossip.profile,
             about: """
@@ -107,7 +107,7 @@ extension SettingsTable {
             "gossip.keyring", \.gossip.keyring, isOptional: true,
             about: """
                 A file that keeps the keys as `cordwood members keys` changes them: Serf's keyring \
-                file, a JSON array of base64, readable by its owner alone. Where it exists, its keys \
+                file, a JSON array of base64, which other users may not read. Where it exists, its keys \
                 are taken and those of gossip.keys.file are not. Without it a restart goes back to \
                 those.
                 """),

@@ -7,19 +7,13 @@ extension SettingsTable {
     static let kafka: [SettingDefinition] = [
         SettingDefinition(
             "kafka.sasl.mechanisms", \.kafka.saslMechanisms,
-            range: "some of \(SaslMechanism.allCases.map(\.rawValue).joined(separator: ", ")), "
-                + "or nothing",
+            range: "some of \(text(of: SaslMechanism.allCases)), or nothing",
             about: """
                 How Kafka clients log in, before any other request. Nothing lets all clients in that \
                 can connect. PLAIN sends the password itself, so it is offered over TLS and to \
                 clients on this machine only. A change is for new connections.
                 """,
-            takesList: true, render: { $0.map(\.rawValue).joined(separator: ", ") },
-            parse: { text in
-                let names = text.split { $0 == "," || $0.isWhitespace }
-                let mechanisms = names.compactMap { SaslMechanism(rawValue: $0.uppercased()) }
-                return mechanisms.count == names.count ? mechanisms : nil
-            }
+            takesList: true, render: { text(of: $0) }, parse: { mechanisms(in: $0) }
         ).shared.reloaded,
         .milliseconds(
             "kafka.sasl.session", \.kafka.saslSessionMax, in: 0...(30 * 86_400_000),
@@ -112,6 +106,18 @@ extension SettingsTable {
                 """
         ).shared,
     ]
+
+    /// Parses a list of SASL mechanisms.
+    static func mechanisms(in text: String) -> [SaslMechanism]? {
+        let names = text.split { $0 == "," || $0.isWhitespace }
+        let mechanisms = names.compactMap { SaslMechanism(rawValue: $0.uppercased()) }
+        return mechanisms.count == names.count ? mechanisms : nil
+    }
+
+    /// Formats a list of SASL mechanisms.
+    static func text(of mechanisms: [SaslMechanism]) -> String {
+        mechanisms.map(\.rawValue).joined(separator: ", ")
+    }
 
     /// Limits for clients.
     ///

@@ -31,7 +31,7 @@ enum SettingsTable {
         Section(title: "Stopping", definitions: shutdown),
     ]
 
-    /// All keys.
+    /// All keys but those of named Kafka listeners.
     static let definitions = sections.flatMap(\.definitions)
 
     /// The prefix of the keys that hold the defaults of topic settings.

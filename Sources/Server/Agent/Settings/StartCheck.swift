@@ -110,11 +110,12 @@ public struct StartCheck: Sendable {
     }
 
     private mutating func checkPorts(_ addresses: Addresses, isRunning: Bool) {
-        let ports = [
+        var ports = [
             ("--listen", addresses.grpc), ("--peers", addresses.peers),
             ("--kafka", addresses.kafka),
             ("--gossip", addresses.gossip), ("--admin", addresses.admin),
         ].compactMap { flag, address in address.map { (flag: flag, address: $0) } }
+        ports += addresses.namedKafka.map { (flag: $0.key("address"), address: $0.address) }
         for (place, (flag, address)) in ports.enumerated() {
             let fault: Fault
             // A server runs without its admin port.

@@ -68,7 +68,7 @@ public struct TLSSettings: Sendable, Equatable {
     /// The defaults.
     public init() {}
 
-    /// Whether any port takes TLS.
+    /// Whether any port takes TLS, apart from named Kafka listeners.
     var isOn: Bool { TLSProtocol.allCases.contains { mode(of: $0) != .off } }
 
     /// Whether a port takes TLS; never `auto`.
@@ -126,8 +126,10 @@ extension Settings {
         }
         let advertised = [
             (TLSProtocol.grpc, listen.grpcAdvertise), (.kafka, listen.kafkaAdvertise),
-        ]
-        for (port, address) in advertised where tls.mode(of: port) != .off {
+        ].filter { tls.mode(of: $0.0) != .off }.map { $0.1 }
+        let named = namedKafkaPorts.filter { $0.tlsMode != .off }
+        options.namedKafkaClients = Set(named.map(\.clients))
+        for address in advertised + named.map(\.advertise) {
             guard let host = ListenAddress(address)?.host, !options.advertisedHosts.contains(host)
             else { continue }
             options.advertisedHosts.append(host)

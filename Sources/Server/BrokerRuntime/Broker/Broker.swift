@@ -60,6 +60,7 @@ public final class Broker: Sendable {
     let coordinators: GroupDirectory
     let audit: Audit
     let relayTickets = RelayTickets()
+    let stopRequest = Mutex(false)
     private let controlThread: DedicatedThread
     /// Keeps other servers out of the directory; `nil` once the broker is closed.
     private let store: Mutex<ServerStore?>

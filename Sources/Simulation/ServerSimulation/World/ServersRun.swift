@@ -40,6 +40,9 @@ struct ServersRun {
         comeToRest()
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
+        // By the seed and last, so that it changes nothing before it.
+        let probesStops = seed % 5 == 2 && !plan.probesCopies && !plan.probesCutLink
+        if probesStops, timeline.failure == nil { probeStops() }
         if world.history.state.featureLevel == 3 { timeline.mark(.levelHeld) }
         world.end()
         timeline.report.time = timeline.now
@@ -150,6 +153,17 @@ struct ServersRun {
             }
         }
         HealthProbe(world: world).run()
+    }
+
+    private func probeStops() {
+        // The last restarts of the operators have to end first.
+        timeline.run(until: timeline.now + 3000)
+        comeToRest()
+        guard world.running.count >= 3, timeline.failure == nil else { return }
+        let probe = StopProbe(world: world)
+        probe.restartAllButOne()
+        comeToRest()
+        if timeline.failure == nil { probe.stopAll() }
     }
 
     /// Starts a copy of one server, or copies of several under another cluster name; no member may lose

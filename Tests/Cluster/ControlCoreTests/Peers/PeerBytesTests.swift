@@ -30,9 +30,18 @@ struct PeerBytesTests {
         let kinds: [PeerCallKind] = [
             AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
             RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
-            LeadersCall.kind,
+            LeadersCall.kind, StopPhaseCall.kind,
         ]
-        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19])
+        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22])
+    }
+
+    @Test func stopPhase() {
+        check(StopPhaseCall(), "")
+        check(StopPhase.serving, "00")
+        check(StopPhase.waiting, "01")
+        check(StopPhase.checking, "02")
+        check(StopPhase.leaving, "03")
+        #expect(StopPhase(decoding: [4]) == nil)
     }
 
     @Test func admit() {

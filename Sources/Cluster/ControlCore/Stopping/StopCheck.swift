@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import HostCore
+internal import Replication
+
+/// Finds the Raft groups that would lose their in-sync majority if this server stopped.
+struct StopCheck {
+    private let view: ClusterView
+    private let phases: [UInt32: StopPhase]
+    private let reporters: Set<UInt32>
+    private var leaders: [GroupID: (server: UInt32, report: ServerReport.Leadership)] = [:]
+    /// The servers that report a failed or damaged replica of each group.
+    private var failures: [GroupID: Set<UInt32>] = [:]
+
+    /// A check of the servers' answers; a server without a phase counts as absent.
+    init(_ view: ClusterView, phases: [UInt32: StopPhase], reports: [UInt32: ServerReport]) {
+        self.view = view
+        self.phases = phases
+        reporters = Set(reports.keys)
+        for (server, report) in reports.sorted(by: { $0.key < $1.key }) {
+            for led in report.leaderships {
+                let group = GroupID(topic: led.topic, partition: Int(led.partition))
+                if led.term >= leaders[group]?.report.term ?? 0 { leaders[group] = (server, led) }
+            }
+            for failure in report.failures {
+                let group = GroupID(topic: failure.topic, partition: Int(failure.partition))
+                failures[group, default: []].insert(server)
+            }
+        }
+    }
+
+    /// Whether a server says that it is the controller, or the last known one runs and has not answered.
+    var hasController: Bool {
+        if leaders[.metadata] != nil { return true }
+        guard let known = view.controller else { return false }
+        return isRunning(known) && !reporters.contains(known)
+    }
+
+    /// The reason why the first such group needs this server; `nil` if there is no such group.
+    var obstacle: String? {
+        if let need = need(of: .metadata, planned: view.controllers) {
+            return "the metadata log \(need)"
+        }
+        for topic in view.state.topics {
+            for (number, placement) in topic.placements.enumerated() {
+                let group = GroupID(topic: topic.id, partition: number)
+                if let need = need(of: group, planned: placement.wanted.voters) {
+                    return "\(topic.name)-\(number) \(need)"
+                }
+            }
+        }
+        return nil
+    }
+
+    private func need(of group: GroupID, planned: [UInt32]) -> String? {
+        var voters = Set(planned)
+        var inSync: Set<UInt32> = []
+        if let leader = leaders[group] {
+            let followers = leader.report.followers.filter(\.isVoter)
+            voters = Set(followers.map(\.server) + [leader.server])
+            inSync = Set(followers.filter(\.isInSync).map(\.server) + [leader.server])
+        }
+        guard voters.contains(view.own) else { return nil }
+        // A group that is getting its third voter can do without this server afterwards.
+        if voters.count < 3, planned.count >= 3 { voters.formUnion(planned) }
+        let working = voters.filter {
+            inSync.contains($0) || isRunning($0) && failures[group]?.contains($0) != true
+        }
+        // Waiting does not help the other groups, and a restart may be their repair.
+        guard voters.count >= 3, working.contains(view.own), 2 * working.count > voters.count else {
+            return nil
+        }
+        // Only a leader knows which replicas are in sync.
+        guard leaders[group] != nil else { return "has no leader that answers" }
+        let others = voters.subtracting([view.own]).sorted()
+        let absences = others.compactMap { absence(of: $0, isInSync: inSync.contains($0)) }
+        guard 2 * (others.count - absences.count) <= voters.count else { return nil }
+        return "would lose its majority: " + absences.joined(separator: ", ")
+    }
+
+    /// The reason why a group cannot rely on another voter; `nil` if it can.
+    private func absence(of server: UInt32, isInSync: Bool) -> String? {
+        let reason: String? =
+            switch phases[server] {
+            case nil: isRunning(server) ? "does not answer" : "is down"
+            case .checking, .leaving: "is stopping"
+            case .serving, .waiting: isInSync ? nil : "is not in sync"
+            }
+        return reason.map { "server \(server) \($0)" }
+    }
+
+    private func isRunning(_ server: UInt32) -> Bool {
+        view.isConnected(server) || view.isRelayed(server)
+    }
+}

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import Faults
+internal import Replication
+
+/// Delays a server's stop until every Raft group has an in-sync majority without it.
+///
+/// ```
+/// serving ─▶ checking ─▶ leaving      a check: ask the others for their phases, then for their reports
+///             ▲    ▼
+///            waiting
+/// ```
+///
+/// A server enters `checking` before it asks, and counts others in `checking` or `leaving` as absent.
+/// Of two servers that check at once, at least one therefore sees the other. Each keeps only its own
+/// phase, so a change of the controller loses nothing.
+package final class StopGate {
+    /// The reason why a wait has ended.
+    package enum Outcome: Sendable {
+        case safe, allStopping, noController, timedOut
+        /// The stop has begun without waiting any longer.
+        case overridden
+    }
+
+    /// Milliseconds without a controller after which the cluster counts as down.
+    private static let controllerPatience: Int64 = 10_000
+    /// Milliseconds in which the servers have to answer a call.
+    private static let answerTime = Int64(StopPhaseCall.timeout / .milliseconds(1))
+    /// The shortest pause between two checks, in milliseconds.
+    private static let pauseMin: Int64 = 400
+    /// Milliseconds between log lines with different reasons, and with the same one.
+    private static let logPauses: (changed: Int64, same: Int64) = (2000, 30_000)
+
+    private let context: ControlContext
+    private var phase = StopPhase.serving
+    private var outcome: Outcome?
+    private var obstacle = "the other servers have not answered yet"
+    private var logged: (obstacle: String, time: Int64)?
+    /// The time of the first of the latest checks that all found no controller.
+    private var controllerLoss: Int64?
+
+    init(_ context: ControlContext) { self.context = context }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(StopPhaseCall.self) { [self] _, _, completion in completion(.success(phase)) }
+    }
+
+    /// Continues when the server should stop; the others count it as absent from then on.
+    package func wait(atMost milliseconds: Int64, then completion: @escaping Completion<Outcome>) {
+        if phase == .serving { check() }
+        context.wait(atMost: milliseconds) { [self] in
+            outcome != nil
+        } then: { [self] _ in
+            let result = outcome ?? .timedOut
+            finish(result)
+            completion(.success(result))
+        }
+    }
+
+    /// Notes that the server stops now, whether or not it has waited.
+    func leave() { finish(.overridden) }
+
+    // MARK: Checks
+
+    private func check() {
+        guard outcome == nil else { return }
+        phase = .checking
+        let start = context.now.milliseconds
+        askForPhases { [self] phases in
+            let view = context.view
+            let running = view.others.filter { view.isConnected($0) || view.isRelayed($0) }
+            guard running.contains(where: { phases[$0, default: .serving] == .serving }) else {
+                return finish(.allStopping)
+            }
+            // An earlier report could show a server in sync that has restarted since.
+            let servers = phases.keys.sorted() + [view.own]
+            context.gather(ReportCall(), from: servers, atMost: Self.answerTime) { [self] answers in
+                let reports = answers.mapValues { $0.report }
+                decide(by: StopCheck(context.view, phases: phases, reports: reports), begun: start)
+            }
+        }
+    }
+
+    private func askForPhases(then resume: @escaping ([UInt32: StopPhase]) -> Void) {
+        let servers = context.view.reachable
+        context.gatherResults(StopPhaseCall(), from: servers, atMost: Self.answerTime) { results in
+            resume(
+                results.compactMapValues { result -> StopPhase? in
+                    switch result {
+                    case .success(let phase): return phase
+                    // Earlier releases do not know the call.
+                    case .failure(let fault): return fault.code == .invalidArgument ? .serving : nil
+                    }
+                })
+        }
+    }
+
+    private func decide(by result: StopCheck, begun start: Int64) {
+        guard outcome == nil else { return }
+        guard let found = result.obstacle else { return finish(.safe) }
+        let now = context.now.milliseconds
+        obstacle = found
+        controllerLoss = result.hasController ? nil : controllerLoss ?? now
+        if let controllerLoss, now - controllerLoss >= Self.controllerPatience {
+            return finish(.noController)
+        }
+        phase = .waiting
+        logObstacle(at: now)
+        // A random pause that grows with the time of a check separates servers that block each other.
+        let spread = UInt64(Self.pauseMin + 4 * min(now - start, Self.answerTime))
+        context.wait(atMost: Self.pauseMin + Int64(context.random.next() % spread)) {
+            false
+        } then: { [self] _ in
+            check()
+        }
+    }
+
+    private func logObstacle(at now: Int64) {
+        if let logged {
+            let pause = logged.obstacle == obstacle ? Self.logPauses.same : Self.logPauses.changed
+            guard now - logged.time >= pause else { return }
+        }
+        logged = (obstacle, now)
+        context.log(.notice, "the stop waits", ["reason": obstacle])
+    }
+
+    private func finish(_ result: Outcome) {
+        guard outcome == nil else { return }
+        let hasWaited = phase != .serving
+        (phase, outcome) = (.leaving, result)
+        guard hasWaited, !context.view.others.isEmpty else { return }
+        switch result {
+        case .safe: context.log(.notice, "the stop begins: no majority depends on this server")
+        case .allStopping: context.log(.notice, "the stop begins: no connected server stays")
+        case .noController:
+            context.log(.warning, "the stop begins: there is no controller", ["risk": obstacle])
+        case .timedOut:
+            context.log(.warning, "the stop begins: shutdown.wait is over", ["risk": obstacle])
+        case .overridden:
+            context.log(.warning, "the stop begins: the wait was interrupted", ["risk": obstacle])
+        }
+    }
+}

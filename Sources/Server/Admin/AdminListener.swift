@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import Encryption
+package import NIOCore
+
+/// The parts that the admin port needs to listen and to answer probes; none needs an open broker.
+package struct AdminListener: Sendable {
+    /// The address to listen on.
+    let host: String
+    let port: Int
+    /// `nil` for a port without TLS.
+    let tls: TLSPort?
+    /// Names other than the server's addresses under which browsers reach the port.
+    let isOwnName: @Sendable (String) -> Bool
+    /// Adds handlers that count and limit connections.
+    let prepare: @Sendable (any Channel) throws -> Void
+    /// The reasons why the server is not ready.
+    let obstacles: @Sendable () -> [Readiness.Obstacle]
+
+    package init(
+        host: String, port: Int, tls: TLSPort?, isOwnName: @escaping @Sendable (String) -> Bool,
+        prepare: @escaping @Sendable (any Channel) throws -> Void,
+        obstacles: @escaping @Sendable () -> [Readiness.Obstacle]
+    ) {
+        self.host = host
+        self.port = port
+        self.tls = tls
+        self.isOwnName = isOwnName
+        self.prepare = prepare
+        self.obstacles = obstacles
+    }
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import BrokerRuntime
+internal import Logging
+internal import NIOCore
+internal import Sockets
+internal import Synchronization
+
+/// Counts and limits the connections of the admin port, and records those that are refused.
+///
+/// Any event loop may call.
+final class AdminConnections: Sendable {
+    private static let reserveCount = 8
+
+    private let limits: ConnectionLimits
+    /// For probes while clients use all other connections: a refused probe gets the server killed.
+    private let reserve = ConnectionLimits(
+        perAddressMax: AdminConnections.reserveCount / 2, totalMax: AdminConnections.reserveCount)
+    private let clients = Mutex(ClientTable())
+    private let logger: Logger
+
+    init(_ limits: ConnectionLimits, logger: Logger) {
+        self.limits = limits
+        self.logger = logger
+    }
+
+    /// Records later refusals in the table of the broker, once that is open.
+    func recordRefusals(in table: ClientTable) { clients.withLock { $0 = table } }
+
+    /// Adds the handlers to a new connection.
+    func prepare(_ channel: any Channel) throws {
+        let table = clients.withLock { $0 }
+        let hasRoom = limits.hasRoom(for: ConnectionLimits.Peer(channel.remoteAddress))
+        try channel.pipeline.syncOperations.addHandlers(
+            HandshakeFailureLog(remote: channel.remoteAddress, clients: table, logger: logger),
+            ConnectionCount(connections: hasRoom ? limits : reserve, clients: table, logger: logger)
+        )
+    }
+}

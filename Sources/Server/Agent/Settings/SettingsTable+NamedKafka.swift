@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Sasl
+
+/// The keys of named Kafka listeners, which exist for each name that a source of settings uses.
+extension SettingsTable {
+    /// The valid names; each has exactly one spelling as a part of a variable.
+    static let listenerNameRange = "a lowercase letter, then up to 31 characters of a-z 0-9 -"
+
+    /// The keys as the documentation shows them.
+    static let namedKafkaSection = Section(
+        title: "Named Kafka listeners", definitions: namedKafka("NAME"))
+
+    /// The longest advertised address: a DNS name, a colon and a port.
+    private static let advertisedBytesMax = 253 + 6
+
+    /// The keys of one listener.
+    static func namedKafka(_ name: String) -> [SettingDefinition] {
+        let prefix = NamedListener.keyPrefix + name
+        return [
+            .listener(
+                "\(prefix).address", \.listen[named: name].address,
+                about: """
+                    Where a further Kafka listener accepts clients, who are told the listener of that \
+                    name on every server. NAME is \(listenerNameRange); a variable has _ for -. A server \
+                    has at most \(NamedListener.countMax), and a cluster needs feature level \
+                    \(ClusterState.listenersLevel). Addresses other than loopback need TLS, or \
+                    insecure_allow_plaintext.
+                    """),
+            .text(
+                "\(prefix).advertise", \.listen[named: name].advertise,
+                range: "host:port, or nothing",
+                about: """
+                    The address that clients of this listener are told for this server. Nothing for \
+                    the address listened on.
+                    """,
+                isValid: {
+                    $0.isEmpty || $0.utf8.count <= advertisedBytesMax && ListenAddress($0) != nil
+                }),
+            .choice(
+                "\(prefix).tls.mode", \.listen[named: name].tls.mode,
+                about: """
+                    tls.mode of this listener; auto stands for that of the default Kafka port. All \
+                    listeners use tls.cert, tls.key and tls.ca.
+                    """),
+            .choice(
+                "\(prefix).tls.client_auth", \.listen[named: name].tls.clientAuthentication,
+                about: """
+                    tls.client_auth of this listener; auto stands for that of the default Kafka port.
+                    """),
+            SettingDefinition(
+                "\(prefix).sasl.mechanisms", \.listen[named: name].saslMechanisms,
+                range: "some of \(text(of: SaslMechanism.allCases)), or none, or auto",
+                about: """
+                    How clients of this listener log in; auto stands for kafka.sasl.mechanisms. With \
+                    none or an empty list they do not log in. A change is for new connections.
+                    """,
+                takesList: true,
+                render: { (list: [SaslMechanism]?) -> String in
+                    list.map { $0.isEmpty ? "none" : text(of: $0) } ?? "auto"
+                },
+                parse: { (value: String) -> [SaslMechanism]?? in
+                    switch value.lowercased() {
+                    case "auto": return .some(nil)
+                    case "none": return .some([])
+                    default: return mechanisms(in: value).map(Optional.some)
+                    }
+                }
+            ).shared.reloaded,
+        ]
+    }
+
+    /// The valid names of listeners in some keys and variables, sorted.
+    static func listenerNames(inKeys keys: [String], variables: [String]) -> [String] {
+        var names = keys.compactMap(NamedListener.name(inKey:))
+        let head = "CORDWOOD_LISTEN_KAFKA_NAMED_"
+        let tails = namedKafka("").map { $0.variable.dropFirst(head.count) }
+        for variable in variables where variable.hasPrefix(head) {
+            let rest = variable.dropFirst(head.count)
+            guard let tail = tails.first(where: { rest.hasSuffix($0) }) else { continue }
+            names.append(rest.dropLast(tail.count).lowercased().replacing("_", with: "-"))
+        }
+        return Set(names).filter(isListenerName).sorted()
+    }
+
+    /// Whether a text is in ``listenerNameRange``.
+    static func isListenerName(_ text: String) -> Bool {
+        text.utf8.count <= 32 && text.first?.isLetter == true
+            && text.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }
+    }
+}
