@@ -125,5 +125,5 @@ def test_the_image_serves_once_plaintext_is_accepted(start_container):
     second = start_container(**accepted)
     assert consume(second) == b"created\n"
     test, *health = start_container.config["Healthcheck"]["Test"]
-    assert test == "CMD" and "orders" in second.run(*health, user=8400)
+    assert test == "CMD" and second.run(*health, user=8400).strip() == "ok"
     assert second.signal(signal.SIGTERM) == 0

@@ -174,7 +174,7 @@ extension ClientOptions {
     }
 
     /// The server of commands that nothing tells another one.
-    private static func localServer(in session: Session) -> String {
+    static func localServer(in session: Session) -> String {
         let socket = LocalSocket(
             in: session.variable("CORDWOOD_DATA_DIR") ?? Settings().dataDirectory)
         return socket.isOpen ? socketScheme + socket.path : defaultServer

@@ -29,7 +29,7 @@ struct ProgramTests {
             captured.console == """
                 error: there is no command 'cordwood prodcue'  [CW-6003]
                   why: The commands of cordwood are: dev, serve, produce, consume, topic, group, \
-                transaction, cluster, members, clients, top, trace, acl, user, quota, config, cert, \
+                transaction, cluster, members, ready, clients, top, trace, acl, user, quota, config, cert, \
                 bench, debug, errors, completion, version.
                   try: cordwood produce
 

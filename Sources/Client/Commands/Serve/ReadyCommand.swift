@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import ClusterCore
+internal import CordwoodClient
+
+/// `cordwood ready`.
+struct ReadyCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "ready", abstract: "Ask the server on this machine whether it is ready.",
+        discussion: examples(
+            "cordwood ready", "cordwood ready --exclude full",
+            """
+            Exits with status 0 if the server is ready, as /readyz does with 200. Otherwise it prints \
+            the reasons and exits with status 6. Only --server makes it ask another server; \
+            CORDWOOD_SERVER and client.yaml do not.
+            """))
+
+    @Option(
+        help: ArgumentHelp(
+            "A state that counts as ready: \(Readiness.Obstacle.words); may be repeated.",
+            valueName: "state"), transform: ReadyCommand.obstacle)
+    var exclude: [Readiness.Obstacle] = []
+
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        var local = connection
+        local.server = connection.server ?? ClientOptions.localServer(in: session)
+        let words = try await local.withClient(in: session) { try await $0.readinessObstacles() }
+        let lines = words.compactMap { word -> String? in
+            // A later release may have more states.
+            guard let obstacle = Readiness.Obstacle(rawValue: word) else {
+                return "\(Listing.printable(word))\n"
+            }
+            return exclude.contains(obstacle) ? nil : "\(word): \(obstacle.reason)\n"
+        }
+        let text: String = lines.isEmpty ? "ok\n" : lines.joined()
+        try await session.output.write(text)
+        if !lines.isEmpty { throw Outcome(status: .unavailable) }
+    }
+
+    private static func obstacle(_ word: String) throws -> Readiness.Obstacle {
+        guard let obstacle = Readiness.Obstacle(rawValue: word) else {
+            throw ValidationError("the states are \(Readiness.Obstacle.words)")
+        }
+        return obstacle
+    }
+}
