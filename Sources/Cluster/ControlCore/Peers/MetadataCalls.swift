@@ -112,6 +112,8 @@ package struct AdmitCall: PeerCall {
         self.store = store
         self.name = name
         self.start = start
+        // The feature level is not known yet; the server registers them once it is a member.
+        self.start.namedListeners = []
     }
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
