@@ -2,6 +2,7 @@
 """The commands work when they reach one server, but none of the advertised addresses."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import select
@@ -13,6 +14,38 @@ import pytest
 
 from cluster import SECONDS, Cluster
 from server import eventually
+
+
+def relay(first, second):
+    other = {first: second, second: first}
+    while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
+        other[source].sendall(data)
+
+
+@contextlib.contextmanager
+def load_balancer(cluster):
+    """An address that leads each connection to the next running server."""
+    targets = itertools.cycle(gate.target for gate in cluster.gates)
+
+    def serve(connection):
+        with contextlib.suppress(OSError), connection:
+            for address in itertools.islice(targets, len(cluster.gates)):
+                with (contextlib.suppress(ConnectionRefusedError),
+                      socket.create_connection(address) as target):
+                    relay(connection, target)
+                    break
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=serve, args=listener.accept()[:1], daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        try:
+            yield f"127.0.0.1:{listener.getsockname()[1]}"
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
 
 
 class Gate:
@@ -46,9 +79,7 @@ class Gate:
                     pass
                 return
             with socket.create_connection(self.target) as target:
-                other = {connection: target, target: connection}
-                while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
-                    other[source].sendall(data)
+                relay(connection, target)
 
     def is_server(self, port):
         """Whether a server's process has the socket with this local port."""
@@ -129,3 +160,32 @@ def test_forwarded_streams_continue_at_the_next_leader(cluster, tmp_path):
             producer.kill()
             consumer.kill()
             leader.start()
+
+
+def test_streams_through_a_load_balancer_survive_the_loss_of_each_server(cluster, tmp_path):
+    topic = cluster.create("balanced", partitions=3)
+    for gate in cluster.gates:
+        gate.is_silent = True
+    consumed, values, first = tmp_path / "consumed", [], cluster.servers[1]
+
+    def pass_records():
+        values.extend(str(len(values)) for _ in range(30))
+        producer.stdin.write("\n".join(values[-30:]) + "\n")
+        producer.stdin.flush()
+        eventually(lambda: sorted(consumed.read_text().split(), key=int) == values, SECONDS,
+                   "each record once")
+
+    with (load_balancer(cluster) as address, open(consumed, "w") as output,
+          start(first, "consume", topic, "--server", address, "--from", "start", "--follow",
+                stdout=output) as consumer,
+          start(first, "produce", topic, "--server", address) as producer):
+        try:
+            pass_records()
+            for server in cluster.servers.values():
+                server.crash()
+                pass_records()
+                server.start()
+                run(first, "cluster", "status", "--wait", "--server", address)
+        finally:
+            producer.kill()
+            consumer.kill()

@@ -54,7 +54,8 @@ final class ServerPool: Sendable {
         var answering: ServerConnection {
             let current = servers[current]
             if self[current].isAnswering { return current }
-            return servers.first { self[$0].isAnswering } ?? current
+            return servers.first { self[$0].isAnswering }
+                ?? ([current] + servers).first { !self[$0].isUnreachable } ?? current
         }
 
         /// The next server in the list.
@@ -287,6 +288,31 @@ final class ServerPool: Sendable {
         return nil
     }
 
+    /// Makes a configured address the current one again if it answers, and the next one never has.
+    ///
+    /// A load balancer leads to another server after a loss, and the advertised addresses behind it may
+    /// all be silent.
+    private func returnToConfigured() async -> Bool {
+        let count = configuration.servers.count
+        let entry = state.withLock { state -> (place: Int, server: ServerConnection)? in
+            guard state.current >= count, !state[state.servers[state.current]].hasAnswered,
+                let place = state.servers[..<count].lastIndex(where: { state[$0].hasAnswered })
+            else { return nil }
+            return (place, state.servers[place])
+        }
+        guard let entry else { return false }
+        // The transport may still take the lost connection for an open one.
+        var backoff = Backoff()
+        await backoff.wait()
+        let limit = min(Self.probeMax, configuration.connectTimeout)
+        guard await entry.server.probe(within: limit), !Task.isCancelled else { return false }
+        state.withLock { state in
+            state[entry.server].noteAnswer()
+            state.current = entry.place
+        }
+        return true
+    }
+
     // MARK: Leaders
 
     /// The connections for the partitions with a known leader.
@@ -406,6 +432,8 @@ final class ServerPool: Sendable {
     ) async throws(CordwoodError) -> Answer {
         let deadline = ContinuousClock.now + configuration.requestTimeout
         var lossCount = 0
+        // Once a call: a stopping server may answer probes and refuse everything else.
+        var hasReturned = await returnToConfigured()
         var server = await nextServer(lossCount: &lossCount) ?? first
         if let partition,
             let leader = state.withLock({ $0.leaders[partition.topic]?[partition.number] })
@@ -442,10 +470,15 @@ final class ServerPool: Sendable {
                     // The next call asks for the leader again.
                     state.withLock { $0.leaders[partition.topic]?[partition.number] = nil }
                 }
-                lossCount += 1
-                guard error.isUnsent || mayRepeat && error.code != .deadlineExceeded,
-                    let next = await nextServer(lossCount: &lossCount)
-                else { throw error }
+                guard error.isUnsent || mayRepeat && error.code != .deadlineExceeded else {
+                    throw error
+                }
+                if !hasReturned, await returnToConfigured() {
+                    hasReturned = true
+                } else {
+                    lossCount += 1
+                }
+                guard let next = await nextServer(lossCount: &lossCount) else { throw error }
                 server = next
             }
         }

@@ -46,6 +46,24 @@ struct ServerPoolTests {
         }
     }
 
+    @Test(
+        "after a loss the configured address, which may be a load balancer, gets one more attempt",
+        arguments: [1, 2])
+    func returnsToConfigured(_ lossCount: Int) async throws {
+        try await withFakeCluster(FakeLog(topic: "t")) { cluster, _ in
+            try await CordwoodClient.withClient(.init(server: cluster.addresses[0])) { client in
+                _ = try await client.listTopics()
+                while client.servers.isSingle { await Task.yield() }
+                var called: [String] = []
+                try await client.servers.read { (server, _) async throws -> Void in
+                    called.append(server.address.description)
+                    if called.count <= lossCount { throw CordwoodError(.shuttingDown, "stopping") }
+                }
+                #expect(called == [0, 0, 1].prefix(lossCount + 1).map { cluster.addresses[$0] })
+            }
+        }
+    }
+
     @Test("when the first configured server is down, the next one is called")
     func firstIsDown() async throws {
         let log = FakeLog(topic: "t")
