@@ -11,16 +11,18 @@ struct ServerSettingsReviewTests {
         var rack = ""
         var settings: KeyValuePairs<String, String> = [:]
         var isUp = true
+        var named: [NamedListener] = []
     }
 
     private func problems(_ servers: Server..., topic: [TopicOverride] = []) -> [ClusterProblem] {
         var state = cluster(of: servers.count)
         var answers: [UInt32: ClusterSurvey.Answer] = [:]
         for (number, server) in zip(UInt32(1)..., servers) {
-            let start = ServerStart(
+            var start = ServerStart(
                 incarnation: 1, mark: 1, peersAddress: "", grpcAddress: "10.0.0.\(number):8400",
                 kafkaAddress: server.kafka ?? "10.0.0.\(number):9092", rack: server.rack,
                 release: "1", featureLevel: 1)
+            start.namedListeners = server.named
             state.apply(.server(.start(number, start)))
             var report = ServerReport(time: 0)
             report.sharedSettings = server.settings.map { TopicOverride(name: $0, value: $1) }
@@ -53,6 +55,20 @@ struct ServerSettingsReviewTests {
         #expect(found.first?.servers == [2])
         let alike = address.isEmpty ? "" : "127.0.0.2:9092"
         #expect(problems(Server(kafka: alike), Server(kafka: address)).isEmpty)
+    }
+
+    @Test("a named listener is registered by all servers, each with its own address")
+    func namedListeners() {
+        func server(_ address: String?) -> Server {
+            Server(
+                settings: ["listen.kafka.named.out.sasl.mechanisms": ""],
+                named: address.map { [NamedListener(name: "out", address: $0)] } ?? [])
+        }
+        #expect(problems(server("a:1"), server("b:1")).isEmpty)
+        #expect(problems(server("a:1"), server("a:1")).map(\.kind) == [.sameAddress])
+        #expect(problems(server("a:1"), Server(), server(nil)).map(\.servers) == [[2, 3]])
+        #expect(problems(server(nil), Server()).map(\.servers) == [[1]])
+        #expect(problems(server(nil)).isEmpty)
     }
 
     @Test("racks are set on all servers or on none")

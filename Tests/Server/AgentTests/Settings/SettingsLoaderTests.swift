@@ -36,6 +36,31 @@ struct SettingsLoaderTests {
         #expect(loaded.entries.allSatisfy { $0.source == .defaults })
     }
 
+    @Test(
+        "the variables of any Kubernetes Service are ignored",
+        arguments: ["0", "KAFKA", "HEADLESS", "2_EXTERNAL"])
+    func linksOfAnyService(_ service: String) {
+        func isIgnored(_ name: String, _ value: String) -> Bool {
+            SettingsLoader(environment: ["CORDWOOD_\(service)_\(name)": value]).check().isEmpty
+        }
+        let names = [
+            "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_GOSSIP_UDP", "PORT_9092_TCP",
+            "PORT_9092_TCP_PORT", "PORT_9092_TCP_PROTO", "PORT_8401_UDP_ADDR",
+        ]
+        #expect(names.filter { !isIgnored($0, "1") }.isEmpty)
+        #expect(isIgnored("PORT", "tcp://10.0.0.1:9092"))
+        #expect(!isIgnored("PORT", "9092") && !isIgnored("HOST", "a"))
+    }
+
+    @Test("gossip.discover is one address, and needs seeds")
+    func discover() {
+        func isValid(_ name: String, seeds: String = "a") -> Bool {
+            SettingsLoader(flags: ["gossip.discover": name, "gossip.seeds": seeds]).check().isEmpty
+        }
+        #expect(isValid("all.example") && isValid("all.example:7946"))
+        #expect(!isValid("all.example", seeds: "") && !isValid("a,b") && !isValid("10.0.0.1"))
+    }
+
     @Test("every default is one that its own key takes")
     func defaultsRoundTrip() throws {
         for definition in SettingsTable.definitions {
