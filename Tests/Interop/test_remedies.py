@@ -13,6 +13,7 @@ import pytest
 
 from certificates import Authority
 from clients import ROOT, Client
+from free_space import directory_with_free_space
 from gossip import new_key
 from launcher import new_addresses
 from repairs import soak_only
@@ -117,10 +118,11 @@ def restart(server, settings=()):
 
 @pytest.fixture
 def site(binary, tmp_path):
-    site = Site(binary, tmp_path)
-    yield site
-    for server in site.servers:
-        server.kill()
+    with directory_with_free_space(tmp_path) as directory:
+        site = Site(binary, directory)
+        yield site
+        for server in site.servers:
+            server.kill()
 
 
 def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):

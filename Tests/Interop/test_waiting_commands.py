@@ -9,18 +9,20 @@ import pytest
 
 from clients import Client
 from cluster import SECONDS, Cluster
+from free_space import directory_with_free_space
 from server import eventually
 
 
 @pytest.fixture(scope="module")
 def cluster(binary, tmp_path_factory):
-    cluster = Cluster(binary, tmp_path_factory.mktemp("waiting"))
-    for server in cluster.servers.values():
-        server.settings["leader.replication.throttled.rate"] = "1MiB"
-    try:
-        yield cluster.start()
-    finally:
-        cluster.kill()
+    with directory_with_free_space(tmp_path_factory.mktemp("waiting")) as directory:
+        cluster = Cluster(binary, directory)
+        for server in cluster.servers.values():
+            server.settings["leader.replication.throttled.rate"] = "1MiB"
+        try:
+            yield cluster.start()
+        finally:
+            cluster.kill()
 
 
 def run(cluster, line):
