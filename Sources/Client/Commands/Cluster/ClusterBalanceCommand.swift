@@ -112,7 +112,10 @@ struct ClusterBalanceCommand: Verb {
         of moves: [ReplicaMove], begunCount: Int?, runningCount: Int = 0
     ) -> String {
         guard !moves.isEmpty else {
-            guard runningCount > 0 else { return "nothing to move: the servers are even" }
+            guard runningCount > 0 else {
+                return "nothing to move: the servers are even, as far as racks and disks allow "
+                    + "(a target must keep 20% of its disk free)"
+            }
             return "nothing to move now, with \(HumanText.noun(runningCount, "partition")) moving "
                 + "already: run the command again later, or with --wait"
         }
