@@ -129,7 +129,10 @@ extension Fault {
             case .unknownProducer:
                 (.transactionNotFound, "it is not known, or has another producer id")
             case .invalidState:
-                (.invalidTransactionState, "it has no open transaction that allows this")
+                (
+                    .invalidTransactionState,
+                    "no open transaction covers this request, or its outcome is already decided"
+                )
             case .invalidTimeout:
                 (
                     .invalidArgument,
