@@ -219,14 +219,16 @@ enum TopicSettingTable {
     ///
     /// - Parameters:
     ///   - reason: The reason why other values are refused.
-    ///   - newerDefault: Kafka 4's default, which is accepted too: the difference has no effect here.
+    ///   - newerDefault: Kafka 4's default, which is accepted too since copied settings carry it.
     private static func fixed(
         _ name: String, _ value: String, _ type: Row.KafkaType, _ brokerName: String?,
         _ reason: String, newerDefault: String? = nil, isInKafka: Bool = true
     ) -> Row {
-        Row(
+        let note = newerDefault.map { " Kafka 4's default, \($0), is accepted and has no effect." }
+        return Row(
             name, .fixed([value, newerDefault].compactMap { $0 }, reason: reason),
             Row.Field(read: { _ in value }, write: { _, _ in }), role: .compatibility, kafka: type,
-            brokerName: brokerName, hasEffect: false, isInKafka: isInKafka, "Fixed: \(reason).")
+            brokerName: brokerName, hasEffect: false, isInKafka: isInKafka,
+            "Fixed: \(reason).\(note ?? "")")
     }
 }

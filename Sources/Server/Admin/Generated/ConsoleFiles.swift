@@ -3963,7 +3963,7 @@ export function transactions(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""94c4cd6c8e5e93e5""#,
+            etag: #""19c145bb39533f7f""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "How records are removed. delete: by retention.ms and retention.bytes. compact: once a later record has the same key, so every record needs one. Values other than the default need feature level 5.",
@@ -3999,7 +3999,7 @@ export const DESCRIPTIONS = {
 "remote.log.delete.on.disable": "No effect. All records are on the server's own disk. Values other than the default need feature level 5.",
 "segment.index.bytes": "No effect. The server chooses the density and the size of its indexes. Values other than the default need feature level 5.",
 "segment.jitter.ms": "No effect. Segments begin at segment.ms, without jitter. Values other than the default need feature level 5.",
-"message.timestamp.after.max.ms": "Fixed: records with any timestamp are accepted.",
+"message.timestamp.after.max.ms": "Fixed: records with any timestamp are accepted. Kafka 4's default, 3600000, is accepted and has no effect.",
 "message.timestamp.before.max.ms": "Fixed: records with any timestamp are accepted.",
 "message.timestamp.difference.max.ms": "Fixed: records with any timestamp are accepted.",
 "remote.storage.enable": "Fixed: all records are on the server's own disk.",
