@@ -20,6 +20,8 @@ package final class MajorityRecovery {
 
     /// Milliseconds in which restored groups have a leader; less than the caller waits.
     private static let restorationTime: Int64 = 20_000
+    /// Milliseconds in which a server connects after its admission.
+    private static let connectionTime: Int64 = 10_000
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -82,12 +84,14 @@ package final class MajorityRecovery {
                 self.proposals.submit(
                     { _ in [.server(.giveUp(lost.sorted()))] }, then: finishing($0))
             },
+            { self.awaitConnections(without: lost, then: $0) },
             { [self] done in
                 let call = FollowCall(end: metadata.next)
                 forEach(remaining(without: lost)[...], then: done) {
                     self.context.call($0, call, then: finishing($1))
                 }
             },
+            { self.awaitConnections(without: lost, then: $0) },
             { self.restorePartitions(without: lost, then: $0) },
         ]
         forEach(steps[...], then: completion) { $0($1) }
@@ -140,6 +144,19 @@ package final class MajorityRecovery {
             $0 > view.state.lastServer && !peers.lost.contains($0)
         }
         return Set(view.others + newer).subtracting(lost).union([view.own]).sorted()
+    }
+
+    /// Waits for new servers, which the restored controller admits while the recovery goes on.
+    ///
+    /// The next step reports a server that does not connect.
+    private func awaitConnections(
+        without lost: Set<UInt32>, then completion: @escaping Completion<Void>
+    ) {
+        context.wait(atMost: Self.connectionTime) { [self] in
+            remaining(without: lost).allSatisfy(context.view.isConnected)
+        } then: { _ in
+            completion(.success(()))
+        }
     }
 
     /// Asks all servers but the lost ones for their replicas.
