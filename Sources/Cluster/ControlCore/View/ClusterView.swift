@@ -145,6 +145,10 @@ package struct ClusterView: Sendable {
     private mutating func apply(_ report: ReplicaReport, at now: Int64) {
         switch report {
         case .leader(let group, let server, let term):
+            // A replica that was here before may have left a higher term, which no other one knows.
+            if server != nil, leaders[group]?.server == nil, term >= doubted[group]?.term ?? .zero {
+                leaders[group]?.term = term
+            }
             set(Leader(server: server, term: term), nil, of: group, at: now)
         case .inSync(let group, let term, let servers):
             set(Leader(server: own, term: term), servers, of: group, at: now)

@@ -59,6 +59,18 @@ struct ClusterViewTests {
         #expect(view.inSync(of: group) == [3])
     }
 
+    @Test("a new replica's leader counts although an earlier replica here had a higher term")
+    func returningReplica() {
+        var cluster = state
+        let replicas = [ReplicaSet(voters: [2, 1, 3])]
+        cluster.apply(
+            .topic(.create(id: group.topic, name: "a", partitions: replicas, settings: [])))
+        var view = view(after: .state(cluster), .report(.leader(group, server: nil, term: Term(2))))
+        #expect(view.leader(of: group)?.server == nil)
+        view.apply(.report(.leader(group, server: 2, term: Term(1))), at: 0)
+        #expect(view.leader(of: group) == ClusterView.Leader(server: 2, term: Term(1)))
+    }
+
     @Test("a server is expected back for a while after it was lost")
     func expected() {
         var view = view()
