@@ -125,6 +125,9 @@ def test_many_connections_that_come_and_go_leave_nothing(strict):
         connection = connect(strict)
         connection.sendall(PREFACE + EMPTY_SETTINGS)
         connection.close()
+    # Connections in the accept queue have no descriptors yet. This one is accepted after them.
+    with connect(strict) as last:
+        assert closes_within(last, 60)
     eventually(lambda: strict.descriptor_count() <= before + 5, what="closing of descriptors")
     assert_healthy(strict)
 
