@@ -87,20 +87,31 @@ static int detect(void) {
     return __builtin_cpu_supports("sse4.2") ? 1 : 0;
 }
 
-#elif defined(__aarch64__) && defined(__linux__)
+#elif defined(__aarch64__) && (defined(__linux__) || defined(__APPLE__))
 
 #include <arm_acle.h>
-#include <sys/auxv.h>
 
-#ifndef HWCAP_CRC32
-#define HWCAP_CRC32 (1 << 7)
-#endif
 #define HARDWARE __attribute__((target("+crc")))
 #define STEP64(crc, word) __crc32cd((uint32_t)(crc), (word))
 #define STEP32(crc, word) __crc32cw((crc), (word))
 #define STEP8(crc, byte) __crc32cb((uint32_t)(crc), (byte))
 
+#if defined(__APPLE__)
+
+// Every Mac with Apple silicon has the CRC instructions.
+static int detect(void) { return 2; }
+
+#else
+
+#include <sys/auxv.h>
+
+#ifndef HWCAP_CRC32
+#define HWCAP_CRC32 (1 << 7)
+#endif
+
 static int detect(void) { return (getauxval(AT_HWCAP) & HWCAP_CRC32) ? 2 : 0; }
+
+#endif
 
 #else
 

@@ -49,7 +49,13 @@ static union {
     };
 } lz4;
 
-static struct cordwood_library library = {"liblz4.so.1", names, lz4.all, 7};
+#if defined(__APPLE__)
+#define LIBRARY_FILE "liblz4.1.dylib"
+#else
+#define LIBRARY_FILE "liblz4.so.1"
+#endif
+
+static struct cordwood_library library = {LIBRARY_FILE, names, lz4.all, 7};
 
 bool cordwood_has_lz4(void) { return cordwood_library_is_there(&library); }
 

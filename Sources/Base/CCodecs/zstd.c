@@ -22,7 +22,13 @@ static union {
     };
 } zstd;
 
-static struct cordwood_library library = {"libzstd.so.1", names, zstd.all, 5};
+#if defined(__APPLE__)
+#define LIBRARY_FILE "libzstd.1.dylib"
+#else
+#define LIBRARY_FILE "libzstd.so.1"
+#endif
+
+static struct cordwood_library library = {LIBRARY_FILE, names, zstd.all, 5};
 
 bool cordwood_has_zstd(void) { return cordwood_library_is_there(&library); }
 

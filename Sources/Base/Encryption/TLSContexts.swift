@@ -2,11 +2,16 @@
 
 internal import Dispatch
 public import Faults
-internal import Glibc
 public import Logging
 internal import NIOSSL
 internal import Synchronization
 internal import X509
+
+#if canImport(Glibc)
+    internal import Glibc
+#elseif canImport(Darwin)
+    internal import Darwin
+#endif
 
 /// The TLS contexts of a server or a client, which follow the files that they are made of.
 ///

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Faults
-internal import Glibc
+
+#if canImport(Glibc)
+    internal import Glibc
+#elseif canImport(Darwin)
+    internal import Darwin
+#endif
 
 /// The paths of the files that TLS needs, in PEM form; empty where there is none.
 public struct TLSFiles: Sendable, Equatable {
@@ -61,8 +66,9 @@ struct TLSContent: Sendable, Equatable {
         var count = 0
         while count < bytes.count {
             let result = bytes.withUnsafeMutableBytes { buffer in
-                Glibc.read(
-                    descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count)
+                pread(
+                    descriptor, buffer.baseAddress?.advanced(by: count), buffer.count - count,
+                    off_t(count))
             }
             if result < 0, errno == EINTR { continue }
             guard result >= 0 else { throw unreadable(path, errno) }

@@ -2,7 +2,12 @@
 
 public import AccessCore
 public import Faults
-internal import FoundationEssentials
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 extension Cordwood_V1_AccessRule {
     /// The message for a rule.
