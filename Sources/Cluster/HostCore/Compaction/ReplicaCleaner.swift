@@ -40,6 +40,7 @@ package final class ReplicaCleaner {
     private var settings = CleanerSettings()
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
+    private let steward: GroupSteward
     private var random = SplitMix64(seed: 0)
     private var current: Current?
     private var passCount: UInt64 = 0
@@ -55,9 +56,10 @@ package final class ReplicaCleaner {
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
 
-    init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
+    init(_ node: ReplicaNode, repairs: ReplicaRepairs, steward: GroupSteward) {
         self.node = node
         self.repairs = repairs
+        self.steward = steward
     }
 
     /// Sets the settings, and the secret from which hash keys and the salts of cleaned stores derive.
@@ -155,7 +157,7 @@ package final class ReplicaCleaner {
         nextLook = now + settings.interval
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
         for replica in compacted {
-            node.tendCleaning(of: replica)
+            node.tendCleaning(of: replica, allReplicasAreMembers: steward.confirmSettled(replica))
             let failed = failures[replica.group]?.time
             guard failed.map({ now - $0 >= Self.failurePause * settings.interval }) ?? true,
                 let need = replica.log.cleaningNeed(now: node.now.wall)

@@ -44,6 +44,8 @@ final class GroupSteward {
     private var charges: [GroupID: Charge] = [:]
     /// A goal may come before its replica, and outlives a reopening.
     private var goals: [GroupID: GroupGoal] = [:]
+    /// The goals whose confirmation the next look requests.
+    private var unconfirmed: [UnconfirmedGoal] = []
     /// `nil` until the control plane has set it.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
     /// Incremented with each change of a goal or the policy.
@@ -82,6 +84,19 @@ final class GroupSteward {
         }
     }
 
+    /// Whether a leader's placement is settled; if its goal may be outdated, requests a confirmation.
+    ///
+    /// Until a placement is settled, a replica that has left the group keeps its log, and another
+    /// reassignment can bring it back.
+    func confirmSettled(_ leader: Replica) -> Bool {
+        // A standalone server has no goals.
+        guard let goal = goals[leader.group] else { return true }
+        guard leader.isReady, goal.members == nil else { return false }
+        if charges[leader.group]?.confirmedTerm == leader.raft.term { return true }
+        unconfirmed.append(UnconfirmedGoal(group: leader.group, term: leader.raft.term))
+        return false
+    }
+
     func noteElection(of group: GroupID) { charges[group]?.lastTransfer = node.now.milliseconds }
 
     /// Has a replica that waits to be rebuilt hand its group over.
@@ -97,7 +112,6 @@ final class GroupSteward {
     func tend(into reports: inout [ReplicaReport]) -> [Replica] {
         var active: [Replica] = []
         var settled: [SettledGroup] = []
-        var unconfirmed: [UnconfirmedGoal] = []
         for replica in node.sortedReplicas {
             guard let charge = charges[replica.group],
                 charge.attention.isDue(inputCount: replica.inputCount, view: version)
@@ -124,6 +138,7 @@ final class GroupSteward {
         moveLeaders(of: active)
         if !settled.isEmpty { reports.append(.settled(settled)) }
         if !unconfirmed.isEmpty { reports.append(.unconfirmed(unconfirmed)) }
+        unconfirmed = []
         return active
     }
 

@@ -44,8 +44,8 @@ package final class ReplicaHost {
     package init(_ node: ReplicaNode, leaderPause: Int64) {
         self.node = node
         repairs = ReplicaRepairs(node)
-        cleaner = ReplicaCleaner(node, repairs: repairs)
         steward = GroupSteward(node, leaderPause: leaderPause)
+        cleaner = ReplicaCleaner(node, repairs: repairs, steward: steward)
     }
 
     // MARK: Replicas

@@ -7,9 +7,13 @@ internal import Sharing
 // The calls of a cleaner, which compacts the replicas' logs one after the other.
 extension ReplicaNode {
     /// Exchanges clean offsets for a compacted replica, and prepares its log for the next pass.
-    package func tendCleaning(of replica: Replica) {
+    ///
+    /// - Parameter allReplicasAreMembers: Whether no removed member can return with its log.
+    package func tendCleaning(of replica: Replica, allReplicasAreMembers: Bool) {
         replica.log.ageHorizons(at: now.milliseconds)
-        call(replica) { $0.askForCleanOffsets(into: &$1) }
+        call(replica) {
+            $0.askForCleanOffsets(allReplicasAreMembers: allReplicasAreMembers, into: &$1)
+        }
         do throws(LogError) {
             try replica.log.prepareCleaning(now: now.wall)
         } catch {

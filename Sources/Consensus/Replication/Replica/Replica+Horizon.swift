@@ -10,7 +10,8 @@ internal import Records
 //
 // A tombstone below the horizon may be purged, since no member has an earlier value of its key. That
 // stays true without a log entry: a replica that is added or rebuilt later copies from these members, and
-// only answers of the leader's own term count, which a rebuild ends.
+// only answers of the leader's own term count, which a rebuild ends. A removed member that can still
+// return with its log is the exception, so the horizon does not rise while there may be one.
 extension Replica {
     /// The members that have not told this leader that they have cleaned as far as it has.
     package var membersBehindInCleaning: [ReplicaID] {
@@ -26,12 +27,13 @@ extension Replica {
     }
 
     /// As the leader, raises the horizon and asks the other members for their clean offsets.
-    func askForCleanOffsets(into outputs: inout [ReplicaOutput]) {
+    func askForCleanOffsets(allReplicasAreMembers: Bool, into outputs: inout [ReplicaOutput]) {
         guard raft.isReady else { return }
         let members = raft.configuration.members
         cleanOffsets.members = cleanOffsets.members.filter { members.contains($0.key) }
         let known = members.compactMap(cleanOffset)
-        let isComplete = known.count == members.count && raft.membersAreSettled
+        let isComplete =
+            allReplicasAreMembers && known.count == members.count && raft.membersAreSettled
         let highest = known.max() ?? .zero
         log.noteCleaning(horizon: isComplete ? known.min() ?? .zero : .zero, highest: highest)
         for member in members where member != id {

@@ -3,6 +3,7 @@
 import ClusterCore
 import CommitLog
 import HostCore
+import RaftCore
 import Records
 import Replication
 import Testing
@@ -46,6 +47,30 @@ struct ReplicaCleanerTests {
         cluster[1].perform(.clean(try #require(planned.last)))
         clean(seconds: 1)
         #expect(cleanOffset == Offset(2))
+    }
+
+    @Test("keeps the horizon while a removed member can return", arguments: [false, true])
+    func removedMember(isGoalOutdated: Bool) throws {
+        let alone = Configuration(voters: [HostCluster.id(1)], learners: [])
+        if isGoalOutdated {
+            // As if an earlier leader had followed a reassignment that this server has not seen.
+            cluster.confirmsGoals = false
+            cluster.perform(.setGoal(GroupGoal(), of: HostCluster.group))
+            cluster[1].node.perform(
+                .changeMembers(voters: alone.voters, learners: []), of: HostCluster.group)
+        } else {
+            cluster.perform(
+                .setGoal(GroupGoal(members: alone, assignment: 2), of: HostCluster.group))
+        }
+        cluster[1].perform(.clean(try #require(clean(seconds: 3).last)))
+        clean(seconds: 5)
+        try #require(cluster.replica(1).raft.configuration == alone && cleanOffset == Offset(2))
+        #expect(cluster.replica(1).log.horizon == .zero)
+
+        cluster.confirmsGoals = true
+        cluster.perform(.setGoal(GroupGoal(), of: HostCluster.group))
+        clean(seconds: 3)
+        #expect(cluster.replica(1).log.horizon == Offset(2))
     }
 
     @Test("gives up a pass if the confirmation brings another policy")
