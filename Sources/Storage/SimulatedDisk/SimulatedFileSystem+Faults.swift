@@ -39,6 +39,14 @@ extension SimulatedFileSystem {
         state.withLock { $0.callsUntilStop = calls }
     }
 
+    /// Stops the machine now: all calls fail until the next simulated crash.
+    ///
+    /// A server with threads must be closed between the stop and the crash. Otherwise it outlives the
+    /// crash, and opens files beside its successor.
+    package func stop() {
+        state.withLock { $0.isStopped = true }
+    }
+
     /// Whether a requested stop has happened.
     public var isStopped: Bool { state.withLock { $0.isStopped } }
 

@@ -42,12 +42,11 @@ struct BrokerTests {
         let partition = try broker.partition("logs", 0)
         _ = try await partition.append(BrokerFixture.batch(0..<20))
         _ = try await partition.append(BrokerFixture.batch(20..<30))
-        disk.crash()
+        await GroupFixture.powerCut(broker, disk)
         let again = try BrokerFixture.open(disk)
         let numbers = try await BrokerFixture.numbers(again.partition("logs", 0))
         #expect(numbers == Array(0..<30))
         await again.close()
-        await broker.close()
     }
 
     @Test("lets no second server use its directory")

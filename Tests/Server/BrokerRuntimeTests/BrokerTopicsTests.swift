@@ -71,8 +71,7 @@ struct BrokerTopicsTests {
                 isDone = true
             } catch {}
             let wasStopped = disk.isStopped
-            disk.crashAfter(calls: nil)
-            disk.crash()
+            await GroupFixture.powerCut(broker, disk)
             let again = try BrokerFixture.open(disk)
             let count = try again.topic("logs").partitionCount
             #expect(count == 3 || (count == 1 && !isDone), "step \(step)")
@@ -85,7 +84,6 @@ struct BrokerTopicsTests {
             }
             #expect(try await BrokerFixture.numbers(again.partition("logs", 0)) == Array(0..<4))
             await again.close()
-            await broker.close()
             if isDone, !wasStopped { break }
             #expect(step < 200, "growing never ends")
         }
@@ -220,12 +218,9 @@ struct ProducerIDTests {
                 #expect(id >= 0)
                 #expect(given.insert(id).inserted, "\(id) was given twice")
             }
-            switch life % 3 {
-            case 0: await broker.close()
-            case 1: disk.crashKeepingCache()
-            default: disk.crash()
-            }
-            if life % 3 != 0 { await broker.close() }
+            if life % 3 != 0 { disk.stop() }
+            await broker.close()
+            if life % 3 == 2 { disk.crash() } else { disk.crashKeepingCache() }
         }
     }
 
@@ -241,13 +236,11 @@ struct ProducerIDTests {
             do {
                 while given.count < 1500 { given.insert(try await broker.allocateProducerID()) }
             } catch {}
-            disk.crashAfter(calls: nil)
-            disk.crash()
+            await GroupFixture.powerCut(broker, disk)
             let again = try BrokerFixture.open(disk)
             let id = try await again.allocateProducerID()
             #expect(!given.contains(id), "step \(step)")
             await again.close()
-            await broker.close()
         }
     }
 

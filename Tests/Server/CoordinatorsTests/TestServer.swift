@@ -108,7 +108,7 @@ struct TestServer {
 
     /// Cuts the power, closes the server and starts the machine again.
     func powerCut(_ disk: SimulatedFileSystem) async {
-        if !disk.isStopped { disk.crashAfter(calls: 1) }
+        disk.stop()
         await close()
         disk.crash()
     }

@@ -329,8 +329,9 @@ final class BrokerCluster: Sendable {
             return (state.brokers.removeValue(forKey: number), Array(state.brokers.values))
         }
         for other in others { other.disconnected(from: number) }
-        disks[Int(number) - 1].crash()
+        disks[Int(number) - 1].stop()
         await broker?.close()
+        disks[Int(number) - 1].crash()
     }
 
     /// Returns once three servers vote on the controller, so that any one of them may fail.

@@ -33,7 +33,7 @@ enum GroupFixture {
 
     /// Cuts the power, closes the broker and starts the machine again.
     static func powerCut(_ broker: Broker, _ disk: SimulatedFileSystem) async {
-        if !disk.isStopped { disk.crashAfter(calls: 1) }
+        disk.stop()
         await broker.close()
         disk.crash()
     }

@@ -146,12 +146,13 @@ struct LogThreadTests {
         let numbers = try await Samples.numbers(partition)
         #expect(numbers == [0, 1, 2, 4, 5] || numbers == [0, 1, 2, 3, 4, 5])
         #expect(await partition.describe().state == "online")
+        disk.stop()
+        await server.close()
         disk.crash()
         let again = try TestServer(disk)
         try await again.open("logs", partitionCount: 2)
         #expect(try await Samples.numbers(again.partition(0)) == numbers)
         await again.close()
-        await server.close()
     }
 
     @Test("refuses records once the journal of votes has failed, and still ends")
