@@ -152,6 +152,7 @@ let package = Package(
         module("Base/Positions", settings: pure),
         module("Base/Faults", settings: pure),
         module("Base/Sharing", settings: pure),
+        module("Base/Expressions", ["Bytes"], settings: pure),
         module("Base/Records", ["Positions", "Bytes"], settings: pure),
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
         module("Base/Threading", ["Sharing", "Faults", deque]),
@@ -188,7 +189,8 @@ let package = Package(
         // Serf: members of a cluster find each other.
         module("Gossip/SerfWire", ["Bytes", "CZlib"], settings: pure),
         module("Gossip/SwimCore", ["SerfWire", "Bytes"], settings: pure),
-        module("Gossip/SerfCore", ["SwimCore", "SerfWire", "Bytes"], settings: pure),
+        module(
+            "Gossip/SerfCore", ["SwimCore", "SerfWire", "Expressions", "Bytes"], settings: pure),
         module(
             "Gossip/Membership",
             [
@@ -223,7 +225,7 @@ let package = Package(
             "Cluster/Coordination",
             [
                 "TransactionCore", "GroupCore", "Participation", "Replication", "Records", "Faults",
-                "Bytes", deque,
+                "Expressions", "Bytes", deque,
             ],
             settings: pure),
 
@@ -255,7 +257,7 @@ let package = Package(
             "Server/BrokerRuntime",
             [
                 "TransactionCore", "Participation",
-                "Callers", "Members",
+                "Callers", "Members", "Coordination",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
@@ -394,6 +396,7 @@ let package = Package(
                 "BrokerRuntime", "ClusterCore", "Replication", "Disk", "Faults", "Bytes", logging,
             ], path: "Tests/BrokerSupport", swiftSettings: shared),
         tests("Base/BytesTests", ["Bytes"]),
+        tests("Base/ExpressionsTests", ["Expressions"]),
         tests("Base/RecordsTests", ["TestSupport", "Records", "Bytes"], exclude: ["Golden"]),
         tests(
             "Base/CompressionTests", ["TestSupport", "Compression", "Bytes", "CCodecs"],

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Expressions
 internal import SerfWire
 internal import SwimCore
 

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// A regular expression that is searched anywhere in a text, in time linear in both.
+/// A regular expression that is matched against a text in time linear in both.
 ///
-/// Queries carry expressions from other members, so none may block the node: the search follows all
+/// Expressions come from the network, so none may block a server: the search follows all
 /// automaton states at once ("Programming Techniques: Regular expression search algorithm",
-/// Thompson 1968), and each step draws on a work budget. The syntax is the subset of RE2 that tags
-/// need: literals, `.`, classes with ranges, Perl and POSIX classes, `* + ? {m,n}` and their lazy
+/// Thompson 1968), and each step draws on a work budget. The syntax is a subset of RE2:
+/// literals, `.`, classes with ranges, Perl and POSIX classes, `* + ? {m,n}` and their lazy
 /// forms, `|`, groups, `^ $ \A \z \b \B`, the flags `i m s U`, `\Q…\E` and the usual escapes.
 /// Unsupported are Unicode classes (`\p`), octal escapes and, as in RE2, backreferences and
 /// lookaround.
-struct Expression: Sendable {
+package struct Expression: Sendable {
     /// Why an expression was rejected.
-    enum Problem: Error, Sendable, Equatable {
+    package enum Problem: Error, Sendable, Equatable {
         /// The syntax is invalid or unsupported.
         case syntax
         /// The expression is too long, too deeply nested, or needs too many states.
@@ -23,11 +23,7 @@ struct Expression: Sendable {
     /// The work budget for all expressions of one query: states created plus states visited.
     ///
     /// Takes some milliseconds at most; ordinary expressions cost a few thousand.
-    static let workMax = 200_000
-    /// The maximum length of an expression, in bytes.
-    static let sizeMax = 1024
-    /// The maximum number of states of an expression.
-    static let stateCountMax = 2048
+    package static let workMax = 200_000
 
     /// One state of the automaton.
     enum State: Sendable {
@@ -57,12 +53,17 @@ struct Expression: Sendable {
 
     /// Parses and compiles an expression.
     ///
-    /// - Parameter work: The work budget, reduced by the work done.
-    init(_ text: String, work: inout Int) throws(Problem) {
-        guard text.utf8.count <= Self.sizeMax else { throw .tooLarge }
+    /// - Parameters:
+    ///   - sizeMax: The maximum length of the expression, in bytes.
+    ///   - stateCountMax: The maximum number of states of the automaton.
+    ///   - work: The work budget, reduced by the work done.
+    package init(
+        _ text: String, sizeMax: Int = 1024, stateCountMax: Int = 2048, work: inout Int
+    ) throws(Problem) {
+        guard text.utf8.count <= sizeMax else { throw .tooLarge }
         var parser = ExpressionParser(text)
         let node = try parser.parse()
-        var builder = AutomatonBuilder(work: work)
+        var builder = AutomatonBuilder(stateCountMax: stateCountMax, work: work)
         defer { work = builder.work }
         try builder.add(node)
         builder.states.append(.found)
@@ -72,9 +73,20 @@ struct Expression: Sendable {
     /// Returns whether the expression matches anywhere in a text.
     ///
     /// - Parameter work: The work budget, reduced by the work done.
-    func occurs(in text: String, work: inout Int) throws(Problem) -> Bool {
+    package func occurs(in text: String, work: inout Int) throws(Problem) -> Bool {
+        try run(over: text, isAnchored: false, work: &work)
+    }
+
+    /// Returns whether the expression matches a whole text.
+    ///
+    /// - Parameter work: The work budget, reduced by the work done.
+    package func matches(_ text: String, work: inout Int) throws(Problem) -> Bool {
+        try run(over: text, isAnchored: true, work: &work)
+    }
+
+    private func run(over text: String, isAnchored: Bool, work: inout Int) throws(Problem) -> Bool {
         let scalars = Array(text.unicodeScalars)
-        var search = Search(states: states)
+        var search = Search(states: states, isAnchored: isAnchored)
         for position in 0...scalars.count {
             let before = position > 0 ? scalars[position - 1] : nil
             let after = position < scalars.count ? scalars[position] : nil
@@ -88,6 +100,8 @@ struct Expression: Sendable {
 /// A running search, which follows all active states at once.
 private struct Search {
     let states: [Expression.State]
+    /// Whether a match must span the whole text.
+    let isAnchored: Bool
     /// The states to enter in the next step.
     private var next: [Int] = []
     /// By state, the last position at which it was entered; each is entered once per position.
@@ -95,7 +109,8 @@ private struct Search {
     private var position = 0
     private var pending: [Int] = []
 
-    init(states: [Expression.State]) {
+    init(states: [Expression.State], isAnchored: Bool) {
+        self.isAnchored = isAnchored
         self.states = states
         entered = Array(repeating: -1, count: states.count)
     }
@@ -107,17 +122,16 @@ private struct Search {
         before: Unicode.Scalar?, after: Unicode.Scalar?, work: inout Int
     ) throws(Expression.Problem) -> Bool {
         defer { position += 1 }
-        // A match may begin at any position.
-        pending = next
-        pending.append(0)
-        next = []
+        // The previous step has emptied `pending`.
+        swap(&pending, &next)
+        if !isAnchored || position == 0 { pending.append(0) }
         while let state = pending.popLast() {
             guard entered[state] < position else { continue }
             entered[state] = position
             work -= 1
             guard work > 0 else { throw .tooMuchWork }
             switch states[state] {
-            case .found: return true
+            case .found: if !isAnchored || after == nil { return true }
             case .jump(let place): pending.append(place)
             case .split(let first, let second):
                 pending.append(second)

@@ -4,8 +4,10 @@
 struct AutomatonBuilder {
     private(set) var work: Int
     var states: [Expression.State] = []
+    private let stateCountMax: Int
 
-    init(work: Int) {
+    init(stateCountMax: Int, work: Int) {
+        self.stateCountMax = stateCountMax
         self.work = work
     }
 
@@ -16,7 +18,7 @@ struct AutomatonBuilder {
         // Nodes without states cost work too, or repetitions of an empty node would be free.
         work -= 1
         guard work > 0 else { throw .tooMuchWork }
-        guard states.count < Expression.stateCountMax else { throw .tooLarge }
+        guard states.count < stateCountMax else { throw .tooLarge }
         switch node {
         case .empty: break
         case .take(let set): states.append(.take(set))

@@ -68,10 +68,16 @@ struct ScalarSet: Sendable {
     func union(_ other: ScalarSet) -> ScalarSet { ScalarSet(ranges + other.ranges) }
 
     func contains(_ scalar: Unicode.Scalar) -> Bool {
-        let isInside =
-            holds(scalar.value)
-            || ignoresCase && Self.otherCases(of: scalar).contains { holds($0.value) }
-        return isInside != isExcluding
+        (holds(scalar.value) || ignoresCase && holdsOtherCase(of: scalar)) != isExcluding
+    }
+
+    private func holdsOtherCase(of scalar: Unicode.Scalar) -> Bool {
+        guard scalar.isASCII else {
+            return Self.otherCases(of: scalar).contains { holds($0.value) }
+        }
+        // The two cases of an ASCII letter differ in one bit.
+        let lower = scalar.value | 0x20
+        return lower >= 0x61 && lower <= 0x7a && holds(scalar.value ^ 0x20)
     }
 
     private func holds(_ value: UInt32) -> Bool {

@@ -2,7 +2,7 @@
 
 import Testing
 
-@testable import SerfCore
+@testable import Expressions
 
 @Suite struct ExpressionTests {
     private func occurs(_ expression: String, in text: String) -> Bool? {
@@ -12,6 +12,27 @@ import Testing
         } catch {
             return nil
         }
+    }
+
+    @Test(
+        "a whole match spans the text",
+        arguments: [
+            ("orders", "orders", true), ("order", "orders", false), ("rders", "orders", false),
+            ("a|ab", "ab", true), ("(^a.*)|(^b$)", "bc", false), ("(^a.*)|(^b$)", "ac", true),
+            ("", "", true), ("", "a", false), ("(?i)EU-.*", "eu-1", true), ("(?i)@", "`", false),
+        ])
+    func wholeMatch(expression: String, text: String, isMatch: Bool) throws {
+        var work = 1000
+        let found = try Expression(expression, work: &work).matches(text, work: &work)
+        #expect(found == isMatch)
+    }
+
+    @Test("nested repetitions take linear work", arguments: [10, 10_000])
+    func linearWholeMatch(length: Int) throws {
+        var work = 10 * length + 50
+        let text = String(repeating: "a", count: length)
+        let found = try Expression("(a*)*b", work: &work).matches(text, work: &work)
+        #expect(!found)
     }
 
     private func problem(_ expression: String, in text: String = "") -> Expression.Problem? {
