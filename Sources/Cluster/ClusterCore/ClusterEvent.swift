@@ -9,13 +9,15 @@ internal import Bytes
 ///  1  1  kind: 1 created, 2 configured, 3 deleted, 4 partitions added, 5 producer ids reserved,
 ///        16… a change of servers, 32… a change of topics, 48 the whole state, 49 the same with
 ///        rules and users, 50 the same with initial terms, 51 the same with throttles and
-///        numbers of voters, 52 the same with named listeners, 64… a change of access
+///        numbers of voters, 52 the same with named listeners, 53 the same with group settings,
+///        64… a change of access, 80 a change of group settings
 ///  2 16  topic id, for kinds 1 to 4
 /// 18  …  created: name, u32 partition count, settings
 ///        configured: settings
 ///        partitions added: u32 partition count, the new total
 ///  2  8  producer ids reserved: i64, the first id that is not reserved
-///  2  …  the others: see ServerChange, TopicChange, AccessChange and ClusterState+Bytes
+///  2  …  the others: see ServerChange, TopicChange, AccessChange, GroupConfigChange and
+///        ClusterState+Bytes
 /// ```
 ///
 /// A text is a u16 length and UTF-8. Settings are a u16 count and as many pairs of texts, a name
@@ -35,6 +37,7 @@ public enum ClusterEvent: Sendable, Equatable {
     case server(ServerChange)
     case topic(TopicChange)
     case access(AccessChange)
+    case group(GroupConfigChange)
     /// A snapshot: the result of all earlier entries, which the log then no longer needs.
     case state(ClusterState)
 
@@ -67,6 +70,7 @@ public enum ClusterEvent: Sendable, Equatable {
         case .server(let change): change.append(to: &bytes)
         case .topic(let change): change.append(to: &bytes)
         case .access(let change): change.append(to: &bytes)
+        case .group(let change): change.append(to: &bytes)
         case .state(let state): state.append(to: &bytes)
         }
         return bytes
@@ -106,6 +110,7 @@ public enum ClusterEvent: Sendable, Equatable {
         case ServerChange.kinds: return .server(try ServerChange(kind: kind, &reader))
         case TopicChange.kinds: return .topic(try TopicChange(kind: kind, &reader))
         case AccessChange.kinds: return .access(try AccessChange(kind: kind, &reader))
+        case GroupConfigChange.kind: return .group(try GroupConfigChange(&reader))
         case ClusterState.kinds: return .state(try ClusterState(kind: kind, &reader))
         default: throw ByteReader.Malformed()
         }

@@ -28,6 +28,8 @@ public struct ClusterState: Sendable, Equatable {
     public internal(set) var termFloor: UInt64 = 0
     /// Access rules, users and refused keys.
     public internal(set) var access = AccessState()
+    /// The settings of consumer groups.
+    package internal(set) var groupConfigs = GroupConfigs()
     /// The first producer id that is not reserved.
     public internal(set) var producerIDsEnd: Int64 = 0
     /// The answers to the latest requests, oldest first.
@@ -148,6 +150,7 @@ extension ClusterState {
         case .server(let change): return try decide(change)
         case .topic(let change): return try decide(change)
         case .access(let change): try decide(change)
+        case .group(let change): try groupConfigs.apply(change)
         case .state(let state): try replace(with: state)
         }
         return .done

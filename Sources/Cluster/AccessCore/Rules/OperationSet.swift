@@ -27,7 +27,7 @@ public struct OperationSet: OptionSet, Sendable, Hashable {
                     .read, .write, .create, .delete, .alter, .describe, .describeConfigs,
                     .alterConfigs,
                 ]
-            case .group: [.read, .delete, .describe]
+            case .group: [.read, .delete, .describe, .describeConfigs, .alterConfigs]
             case .cluster:
                 [
                     .create, .alter, .describe, .clusterAction, .describeConfigs, .alterConfigs,

@@ -26,11 +26,12 @@ internal import Bytes
 ///       …  from kind 51 on: list of throttles; for each partition, in the order above, u8 its own
 ///          number of voters, or 0
 ///       …  from kind 52 on: for each server with a start, in the order above, its list of named listeners
+///       …  from kind 53 on: list of consumer groups: text id, settings
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...listenersKind
+    static let kinds = plainKind...groupsKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
@@ -40,9 +41,12 @@ extension ClusterState {
     private static let settingsKind: UInt8 = 51
     /// The kind with named listeners, which releases before feature level 7 cannot read.
     private static let listenersKind: UInt8 = 52
+    /// The kind with group settings, which releases before feature level 8 cannot read.
+    private static let groupsKind: UInt8 = 53
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        if !groupConfigs.isEmpty { return Self.groupsKind }
         if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
             return Self.listenersKind
         }
@@ -90,6 +94,7 @@ extension ClusterState {
                 bytes.appendList(start.namedListeners) { $0.append(to: &$1) }
             }
         }
+        if kind >= Self.groupsKind { groupConfigs.append(to: &bytes) }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
@@ -130,6 +135,7 @@ extension ClusterState {
                 servers[place].start?.namedListeners = try reader.namedListeners()
             }
         }
+        if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 

@@ -34,8 +34,10 @@ extension ClusterState {
     public static let transactionsLevel: UInt16 = 6
     /// The feature level from which servers register named Kafka listeners.
     public static let listenersLevel: UInt16 = 7
+    /// The feature level from which groups use the consumer protocol (KIP-848) and have settings.
+    public static let consumerGroupsLevel: UInt16 = 8
     /// The highest feature level that this release knows.
-    public static let knownLevel = listenersLevel
+    public static let knownLevel = consumerGroupsLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

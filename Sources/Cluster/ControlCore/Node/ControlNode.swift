@@ -26,6 +26,7 @@ package final class ControlNode {
     package let servers: ServerChanges
     package let moves: PartitionMoves
     package let throttles: ThrottleChanges
+    package let groups: GroupChanges
     package let leaders: LeaderChanges
     package let stopping: StopGate
     package let entry: ClusterEntry
@@ -75,6 +76,7 @@ package final class ControlNode {
         servers = ServerChanges(context, proposals)
         moves = PartitionMoves(context, servers, gate)
         throttles = ThrottleChanges(context, proposals, gate)
+        groups = GroupChanges(proposals, gate)
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)

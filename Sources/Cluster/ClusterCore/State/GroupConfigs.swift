@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import Faults
+
+/// The settings that consumer groups override: Kafka's configuration resource GROUP.
+///
+/// As in Kafka, settings can precede their group and outlive it. Ids are compared byte by byte.
+package struct GroupConfigs: Sendable, Equatable {
+    private struct Entry: Sendable, Equatable {
+        var group: String
+        var overrides: [TopicOverride]
+
+        func precedes(_ id: String) -> Bool { group.utf8.lexicographicallyPrecedes(id.utf8) }
+    }
+
+    // These limits bound the size of a snapshot.
+    static let groupsMax = 10_000
+    static let idSizeMax = 1024
+    private static let overridesMax = 64
+
+    /// Sorted by group id; each has at least one override.
+    private var entries: [Entry] = []
+
+    init() {}
+
+    var isEmpty: Bool { entries.isEmpty }
+
+    /// The ids of the groups with overrides, ascending.
+    package var groups: [String] { entries.map(\.group) }
+
+    /// The value that a group has set; `nil` if the default applies.
+    package func value(_ key: GroupConfigKey, of group: String) -> Int64? {
+        let overrides = entries[range(of: group)].first?.overrides ?? []
+        guard let override = overrides.first(where: { $0.name == key.rawValue }),
+            let value = Int64(override.value), key.range.contains(value)
+        else { return nil }
+        return value
+    }
+
+    /// The position of a group's entry, or the empty range at which to insert it.
+    private func range(of group: String) -> Range<Int> {
+        let place = entries.partitionPoint { $0.precedes(group) }
+        let isPresent = place < entries.count && entries[place].group.utf8.elementsEqual(group.utf8)
+        return place..<(isPresent ? place + 1 : place)
+    }
+
+    static func check(id: String) throws(Fault) {
+        guard id.isEmpty || id.utf8.count > idSizeMax else { return }
+        throw Fault(
+            .invalidArgument, "the id of a group with settings must have 1 to \(idSizeMax) bytes")
+    }
+
+    /// Applies a change completely, or throws and changes nothing.
+    mutating func apply(_ change: GroupConfigChange) throws(Fault) {
+        try Self.check(id: change.group)
+        let place = range(of: change.group)
+        let overrides = (entries[place].first?.overrides ?? [])
+            .merged(set: change.values, reset: change.reset)
+        guard !overrides.isEmpty else { return entries.removeSubrange(place) }
+        guard overrides.count <= Self.overridesMax else {
+            throw Fault(.invalidSetting, "a group can have at most \(Self.overridesMax) settings")
+        }
+        guard !place.isEmpty || entries.count < Self.groupsMax else {
+            throw Fault(.invalidSetting, "at most \(Self.groupsMax) groups can have settings")
+        }
+        entries.replaceSubrange(place, with: [Entry(group: change.group, overrides: overrides)])
+    }
+
+    // MARK: Snapshots
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.appendList(entries) { entry, bytes in
+            bytes.appendText(entry.group)
+            bytes.appendSettings(entry.overrides)
+        }
+    }
+
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let read = try reader.list { reader throws(ByteReader.Malformed) in
+            Entry(group: try reader.text(), overrides: try reader.settings())
+        }
+        guard read.count <= Self.groupsMax, read.allSatisfy({ !$0.overrides.isEmpty }),
+            zip(read, read.dropFirst()).allSatisfy({ $0.precedes($1.group) })
+        else { throw ByteReader.Malformed() }
+        entries = read
+    }
+}
