@@ -102,6 +102,8 @@ func name(_ path: String) -> String { String(path.split(separator: "/").last ?? 
 
 let package = Package(
     name: "cordwood",
+    // For CordwoodClient, which needs `Array.span`. The other products require Linux.
+    platforms: [.macOS(.v26)],
     products: [
         .executable(name: "cordwood", targets: ["cordwood"]),
         .executable(name: "simulate", targets: ["simulate"]),
