@@ -87,13 +87,83 @@ public enum Cordwood_V1_GroupService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "GetGroupSettings" metadata.
+        public enum GetGroupSettings: Sendable {
+            /// Request type for "GetGroupSettings".
+            public typealias Input = Cordwood_V1_GetGroupSettingsRequest
+            /// Response type for "GetGroupSettings".
+            public typealias Output = Cordwood_V1_GetGroupSettingsResponse
+            /// Descriptor for "GetGroupSettings".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "GetGroupSettings",
+                type: .unary
+            )
+        }
+        /// Namespace for "ConfigureGroup" metadata.
+        public enum ConfigureGroup: Sendable {
+            /// Request type for "ConfigureGroup".
+            public typealias Input = Cordwood_V1_ConfigureGroupRequest
+            /// Response type for "ConfigureGroup".
+            public typealias Output = Cordwood_V1_ConfigureGroupResponse
+            /// Descriptor for "ConfigureGroup".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "ConfigureGroup",
+                type: .unary
+            )
+        }
+        /// Namespace for "Heartbeat" metadata.
+        public enum Heartbeat: Sendable {
+            /// Request type for "Heartbeat".
+            public typealias Input = Cordwood_V1_HeartbeatRequest
+            /// Response type for "Heartbeat".
+            public typealias Output = Cordwood_V1_HeartbeatResponse
+            /// Descriptor for "Heartbeat".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "Heartbeat",
+                type: .bidirectionalStreaming
+            )
+        }
+        /// Namespace for "CommitOffsets" metadata.
+        public enum CommitOffsets: Sendable {
+            /// Request type for "CommitOffsets".
+            public typealias Input = Cordwood_V1_CommitOffsetsRequest
+            /// Response type for "CommitOffsets".
+            public typealias Output = Cordwood_V1_CommitOffsetsResponse
+            /// Descriptor for "CommitOffsets".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "CommitOffsets",
+                type: .unary
+            )
+        }
+        /// Namespace for "FetchOffsets" metadata.
+        public enum FetchOffsets: Sendable {
+            /// Request type for "FetchOffsets".
+            public typealias Input = Cordwood_V1_FetchOffsetsRequest
+            /// Response type for "FetchOffsets".
+            public typealias Output = Cordwood_V1_FetchOffsetsResponse
+            /// Descriptor for "FetchOffsets".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "FetchOffsets",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.GroupService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListGroups.descriptor,
             DescribeGroup.descriptor,
             ResetOffsets.descriptor,
             DeleteOffsets.descriptor,
-            DeleteGroup.descriptor
+            DeleteGroup.descriptor,
+            GetGroupSettings.descriptor,
+            ConfigureGroup.descriptor,
+            Heartbeat.descriptor,
+            CommitOffsets.descriptor,
+            FetchOffsets.descriptor
         ]
     }
 }
@@ -122,7 +192,8 @@ extension Cordwood_V1_GroupService {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Manages consumer groups. Consumers join groups and commit offsets through the Kafka protocol.
+    /// > Manages consumer groups, and serves their members. Members that join here use the consumer
+    /// > protocol of KIP-848, and can share a group with Kafka clients.
     public protocol StreamingServiceProtocol: GRPCCore.RegistrableRPCService {
         /// Handle the "ListGroups" method.
         ///
@@ -213,6 +284,98 @@ extension Cordwood_V1_GroupService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_DeleteGroupRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DeleteGroupResponse>
+
+        /// Handle the "GetGroupSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the settings of a group, which need not exist.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_GetGroupSettingsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_GetGroupSettingsResponse` messages.
+        func getGroupSettings(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetGroupSettingsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetGroupSettingsResponse>
+
+        /// Handle the "ConfigureGroup" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ConfigureGroupRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ConfigureGroupResponse` messages.
+        func configureGroup(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureGroupRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureGroupResponse>
+
+        /// Handle the "Heartbeat" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+        /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+        /// > stream, or, after CW-1025, gives up its partitions and joins again.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_HeartbeatResponse` messages.
+        func heartbeat(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_HeartbeatRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_HeartbeatResponse>
+
+        /// Handle the "CommitOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_CommitOffsetsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_CommitOffsetsResponse` messages.
+        func commitOffsets(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_CommitOffsetsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_CommitOffsetsResponse>
+
+        /// Handle the "FetchOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the committed offsets from which a member starts to read.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_FetchOffsetsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_FetchOffsetsResponse` messages.
+        func fetchOffsets(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_FetchOffsetsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_FetchOffsetsResponse>
     }
 
     /// Service protocol for the "cordwood.v1.GroupService" service.
@@ -225,7 +388,8 @@ extension Cordwood_V1_GroupService {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Manages consumer groups. Consumers join groups and commit offsets through the Kafka protocol.
+    /// > Manages consumer groups, and serves their members. Members that join here use the consumer
+    /// > protocol of KIP-848, and can share a group with Kafka clients.
     public protocol ServiceProtocol: Cordwood_V1_GroupService.StreamingServiceProtocol {
         /// Handle the "ListGroups" method.
         ///
@@ -316,6 +480,98 @@ extension Cordwood_V1_GroupService {
             request: GRPCCore.ServerRequest<Cordwood_V1_DeleteGroupRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DeleteGroupResponse>
+
+        /// Handle the "GetGroupSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the settings of a group, which need not exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetGroupSettingsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_GetGroupSettingsResponse` message.
+        func getGroupSettings(
+            request: GRPCCore.ServerRequest<Cordwood_V1_GetGroupSettingsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetGroupSettingsResponse>
+
+        /// Handle the "ConfigureGroup" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureGroupRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ConfigureGroupResponse` message.
+        func configureGroup(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureGroupRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureGroupResponse>
+
+        /// Handle the "Heartbeat" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+        /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+        /// > stream, or, after CW-1025, gives up its partitions and joins again.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_HeartbeatResponse` messages.
+        func heartbeat(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_HeartbeatRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_HeartbeatResponse>
+
+        /// Handle the "CommitOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_CommitOffsetsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_CommitOffsetsResponse` message.
+        func commitOffsets(
+            request: GRPCCore.ServerRequest<Cordwood_V1_CommitOffsetsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_CommitOffsetsResponse>
+
+        /// Handle the "FetchOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the committed offsets from which a member starts to read.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_FetchOffsetsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_FetchOffsetsResponse` message.
+        func fetchOffsets(
+            request: GRPCCore.ServerRequest<Cordwood_V1_FetchOffsetsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_FetchOffsetsResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.GroupService" service.
@@ -326,7 +582,8 @@ extension Cordwood_V1_GroupService {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Manages consumer groups. Consumers join groups and commit offsets through the Kafka protocol.
+    /// > Manages consumer groups, and serves their members. Members that join here use the consumer
+    /// > protocol of KIP-848, and can share a group with Kafka clients.
     public protocol SimpleServiceProtocol: Cordwood_V1_GroupService.ServiceProtocol {
         /// Handle the "ListGroups" method.
         ///
@@ -417,6 +674,99 @@ extension Cordwood_V1_GroupService {
             request: Cordwood_V1_DeleteGroupRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_DeleteGroupResponse
+
+        /// Handle the "GetGroupSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the settings of a group, which need not exist.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_GetGroupSettingsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_GetGroupSettingsResponse` to respond with.
+        func getGroupSettings(
+            request: Cordwood_V1_GetGroupSettingsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_GetGroupSettingsResponse
+
+        /// Handle the "ConfigureGroup" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ConfigureGroupRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ConfigureGroupResponse` to respond with.
+        func configureGroup(
+            request: Cordwood_V1_ConfigureGroupRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ConfigureGroupResponse
+
+        /// Handle the "Heartbeat" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+        /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+        /// > stream, or, after CW-1025, gives up its partitions and joins again.
+        ///
+        /// - Parameters:
+        ///   - request: A stream of `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - response: A response stream of `Cordwood_V1_HeartbeatResponse` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        func heartbeat(
+            request: GRPCCore.RPCAsyncSequence<Cordwood_V1_HeartbeatRequest, any Swift.Error>,
+            response: GRPCCore.RPCWriter<Cordwood_V1_HeartbeatResponse>,
+            context: GRPCCore.ServerContext
+        ) async throws
+
+        /// Handle the "CommitOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_CommitOffsetsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_CommitOffsetsResponse` to respond with.
+        func commitOffsets(
+            request: Cordwood_V1_CommitOffsetsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_CommitOffsetsResponse
+
+        /// Handle the "FetchOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the committed offsets from which a member starts to read.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_FetchOffsetsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_FetchOffsetsResponse` to respond with.
+        func fetchOffsets(
+            request: Cordwood_V1_FetchOffsetsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_FetchOffsetsResponse
     }
 }
 
@@ -479,6 +829,61 @@ extension Cordwood_V1_GroupService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.GetGroupSettings.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetGroupSettingsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetGroupSettingsResponse>(),
+            handler: { request, context in
+                try await self.getGroupSettings(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.ConfigureGroup.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureGroupRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureGroupResponse>(),
+            handler: { request, context in
+                try await self.configureGroup(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.Heartbeat.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_HeartbeatRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_HeartbeatResponse>(),
+            handler: { request, context in
+                try await self.heartbeat(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.CommitOffsets.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_CommitOffsetsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_CommitOffsetsResponse>(),
+            handler: { request, context in
+                try await self.commitOffsets(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.FetchOffsets.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_FetchOffsetsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_FetchOffsetsResponse>(),
+            handler: { request, context in
+                try await self.fetchOffsets(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -534,6 +939,50 @@ extension Cordwood_V1_GroupService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DeleteGroupResponse> {
         let response = try await self.deleteGroup(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func getGroupSettings(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetGroupSettingsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetGroupSettingsResponse> {
+        let response = try await self.getGroupSettings(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func configureGroup(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ConfigureGroupRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ConfigureGroupResponse> {
+        let response = try await self.configureGroup(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func commitOffsets(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_CommitOffsetsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_CommitOffsetsResponse> {
+        let response = try await self.commitOffsets(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func fetchOffsets(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_FetchOffsetsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_FetchOffsetsResponse> {
+        let response = try await self.fetchOffsets(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -608,6 +1057,75 @@ extension Cordwood_V1_GroupService.SimpleServiceProtocol {
             metadata: [:]
         )
     }
+
+    public func getGroupSettings(
+        request: GRPCCore.ServerRequest<Cordwood_V1_GetGroupSettingsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetGroupSettingsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_GetGroupSettingsResponse>(
+            message: try await self.getGroupSettings(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func configureGroup(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ConfigureGroupRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ConfigureGroupResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ConfigureGroupResponse>(
+            message: try await self.configureGroup(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func heartbeat(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_HeartbeatRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_HeartbeatResponse> {
+        return GRPCCore.StreamingServerResponse<Cordwood_V1_HeartbeatResponse>(
+            metadata: [:],
+            producer: { writer in
+                try await self.heartbeat(
+                    request: request.messages,
+                    response: writer,
+                    context: context
+                )
+                return [:]
+            }
+        )
+    }
+
+    public func commitOffsets(
+        request: GRPCCore.ServerRequest<Cordwood_V1_CommitOffsetsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_CommitOffsetsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_CommitOffsetsResponse>(
+            message: try await self.commitOffsets(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func fetchOffsets(
+        request: GRPCCore.ServerRequest<Cordwood_V1_FetchOffsetsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_FetchOffsetsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_FetchOffsetsResponse>(
+            message: try await self.fetchOffsets(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
 }
 
 // MARK: cordwood.v1.GroupService (client)
@@ -621,7 +1139,8 @@ extension Cordwood_V1_GroupService {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Manages consumer groups. Consumers join groups and commit offsets through the Kafka protocol.
+    /// > Manages consumer groups, and serves their members. Members that join here use the consumer
+    /// > protocol of KIP-848, and can share a group with Kafka clients.
     public protocol ClientProtocol: Sendable {
         /// Call the "ListGroups" method.
         ///
@@ -737,6 +1256,123 @@ extension Cordwood_V1_GroupService {
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DeleteGroupResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
+
+        /// Call the "GetGroupSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the settings of a group, which need not exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetGroupSettingsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_GetGroupSettingsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_GetGroupSettingsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func getGroupSettings<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_GetGroupSettingsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_GetGroupSettingsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_GetGroupSettingsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetGroupSettingsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ConfigureGroup" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureGroupRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ConfigureGroupRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ConfigureGroupResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func configureGroup<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureGroupRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ConfigureGroupRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureGroupResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureGroupResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "Heartbeat" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+        /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+        /// > stream, or, after CW-1025, gives up its partitions and joins again.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request producing `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - serializer: A serializer for `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_HeartbeatResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func heartbeat<Result>(
+            request: GRPCCore.StreamingClientRequest<Cordwood_V1_HeartbeatRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_HeartbeatRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_HeartbeatResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.StreamingClientResponse<Cordwood_V1_HeartbeatResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "CommitOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_CommitOffsetsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_CommitOffsetsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_CommitOffsetsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func commitOffsets<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_CommitOffsetsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_CommitOffsetsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_CommitOffsetsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_CommitOffsetsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "FetchOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the committed offsets from which a member starts to read.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_FetchOffsetsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_FetchOffsetsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_FetchOffsetsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func fetchOffsets<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_FetchOffsetsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_FetchOffsetsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_FetchOffsetsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_FetchOffsetsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
     }
 
     /// Generated client for the "cordwood.v1.GroupService" service.
@@ -747,7 +1383,8 @@ extension Cordwood_V1_GroupService {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Manages consumer groups. Consumers join groups and commit offsets through the Kafka protocol.
+    /// > Manages consumer groups, and serves their members. Members that join here use the consumer
+    /// > protocol of KIP-848, and can share a group with Kafka clients.
     public struct Client<Transport>: ClientProtocol where Transport: GRPCCore.ClientTransport {
         private let client: GRPCCore.GRPCClient<Transport>
 
@@ -928,6 +1565,176 @@ extension Cordwood_V1_GroupService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "GetGroupSettings" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the settings of a group, which need not exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_GetGroupSettingsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_GetGroupSettingsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_GetGroupSettingsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func getGroupSettings<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_GetGroupSettingsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_GetGroupSettingsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_GetGroupSettingsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetGroupSettingsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.GetGroupSettings.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ConfigureGroup" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ConfigureGroupRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ConfigureGroupRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ConfigureGroupResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func configureGroup<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureGroupRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ConfigureGroupRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ConfigureGroupResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureGroupResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.ConfigureGroup.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "Heartbeat" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+        /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+        /// > stream, or, after CW-1025, gives up its partitions and joins again.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request producing `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - serializer: A serializer for `Cordwood_V1_HeartbeatRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_HeartbeatResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func heartbeat<Result>(
+            request: GRPCCore.StreamingClientRequest<Cordwood_V1_HeartbeatRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_HeartbeatRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_HeartbeatResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.StreamingClientResponse<Cordwood_V1_HeartbeatResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.bidirectionalStreaming(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.Heartbeat.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "CommitOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_CommitOffsetsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_CommitOffsetsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_CommitOffsetsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func commitOffsets<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_CommitOffsetsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_CommitOffsetsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_CommitOffsetsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_CommitOffsetsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.CommitOffsets.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "FetchOffsets" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the committed offsets from which a member starts to read.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_FetchOffsetsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_FetchOffsetsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_FetchOffsetsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func fetchOffsets<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_FetchOffsetsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_FetchOffsetsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_FetchOffsetsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_FetchOffsetsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.FetchOffsets.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1074,6 +1881,151 @@ extension Cordwood_V1_GroupService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DeleteGroupRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DeleteGroupResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetGroupSettings" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the settings of a group, which need not exist.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_GetGroupSettingsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func getGroupSettings<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_GetGroupSettingsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetGroupSettingsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.getGroupSettings(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetGroupSettingsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetGroupSettingsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ConfigureGroup" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ConfigureGroupRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func configureGroup<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ConfigureGroupRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureGroupResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.configureGroup(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ConfigureGroupRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ConfigureGroupResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "Heartbeat" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+    /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+    /// > stream, or, after CW-1025, gives up its partitions and joins again.
+    ///
+    /// - Parameters:
+    ///   - request: A streaming request producing `Cordwood_V1_HeartbeatRequest` messages.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func heartbeat<Result>(
+        request: GRPCCore.StreamingClientRequest<Cordwood_V1_HeartbeatRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.StreamingClientResponse<Cordwood_V1_HeartbeatResponse>) async throws -> Result
+    ) async throws -> Result where Result: Sendable {
+        try await self.heartbeat(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_HeartbeatRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_HeartbeatResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CommitOffsets" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_CommitOffsetsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func commitOffsets<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_CommitOffsetsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_CommitOffsetsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.commitOffsets(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_CommitOffsetsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_CommitOffsetsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "FetchOffsets" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the committed offsets from which a member starts to read.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_FetchOffsetsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func fetchOffsets<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_FetchOffsetsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_FetchOffsetsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.fetchOffsets(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_FetchOffsetsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_FetchOffsetsResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -1242,6 +2194,172 @@ extension Cordwood_V1_GroupService.ClientProtocol {
             metadata: metadata
         )
         return try await self.deleteGroup(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "GetGroupSettings" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the settings of a group, which need not exist.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func getGroupSettings<Result>(
+        _ message: Cordwood_V1_GetGroupSettingsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetGroupSettingsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_GetGroupSettingsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.getGroupSettings(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ConfigureGroup" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Changes settings of a group, which need not exist. They apply from each member's next heartbeat.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func configureGroup<Result>(
+        _ message: Cordwood_V1_ConfigureGroupRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ConfigureGroupResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ConfigureGroupRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.configureGroup(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "Heartbeat" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Joins a group, keeps the membership alive, and leaves. Each request gets one response. Any server
+    /// > accepts the stream. An error ends the stream but not the session: the member continues on a new
+    /// > stream, or, after CW-1025, gives up its partitions and joins again.
+    ///
+    /// - Parameters:
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - producer: A closure producing request messages to send to the server. Returning
+    ///       from the closure closes the request stream.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func heartbeat<Result>(
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        requestProducer producer: @Sendable @escaping (GRPCCore.RPCWriter<Cordwood_V1_HeartbeatRequest>) async throws -> Void,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.StreamingClientResponse<Cordwood_V1_HeartbeatResponse>) async throws -> Result
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.StreamingClientRequest<Cordwood_V1_HeartbeatRequest>(
+            metadata: metadata,
+            producer: producer
+        )
+        return try await self.heartbeat(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "CommitOffsets" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Commits offsets of a member. Returns once they are durable, or CW-1025 if the member was fenced.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func commitOffsets<Result>(
+        _ message: Cordwood_V1_CommitOffsetsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_CommitOffsetsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_CommitOffsetsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.commitOffsets(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "FetchOffsets" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the committed offsets from which a member starts to read.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func fetchOffsets<Result>(
+        _ message: Cordwood_V1_FetchOffsetsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_FetchOffsetsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_FetchOffsetsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.fetchOffsets(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -31,7 +31,8 @@ public nonisolated struct Cordwood_V1_Group: Sendable {
   /// The name: the `group.id` of its consumers.
   public var name: String = String()
 
-  /// "Empty", "PreparingRebalance", "CompletingRebalance", "Stable" or "Dead".
+  /// "Empty", "Stable" or "Dead". During a rebalance, "PreparingRebalance" or "CompletingRebalance"
+  /// for the type "classic", and "Assigning" or "Reconciling" for the type "consumer".
   public var state: String = String()
 
   /// The protocol type of the members, "consumer" for consumers. Empty for a group that only has
@@ -50,6 +51,10 @@ public nonisolated struct Cordwood_V1_Group: Sendable {
   public var hasCoordinator: Bool {self._coordinator != nil}
   /// Clears the value of `coordinator`. Subsequent reads from it will return its default value.
   public mutating func clearCoordinator() {self._coordinator = nil}
+
+  /// The rebalance protocol: "classic" or "consumer" (KIP-848). Empty from an earlier release, which
+  /// has only classic groups.
+  public var type: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -81,7 +86,7 @@ public nonisolated struct Cordwood_V1_GroupMember: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The id, which the coordinator assigned.
+  /// The member id.
   public var id: String = String()
 
   /// The `group.instance.id` of a static member. Absent for other members.
@@ -103,11 +108,29 @@ public nonisolated struct Cordwood_V1_GroupMember: Sendable {
   /// The assigned partitions, sorted by topic and number.
   public var assignment: [Cordwood_V1_TopicPartition] = []
 
+  /// The member epoch. Absent in a classic group.
+  public var epoch: Int32 {
+    get {_epoch ?? 0}
+    set {_epoch = newValue}
+  }
+  /// Returns true if `epoch` has been explicitly set.
+  public var hasEpoch: Bool {self._epoch != nil}
+  /// Clears the value of `epoch`. Subsequent reads from it will return its default value.
+  public mutating func clearEpoch() {self._epoch = nil}
+
+  /// The partitions that the member will own after the rebalance, sorted by topic and number. Empty
+  /// in a classic group.
+  public var targetAssignment: [Cordwood_V1_TopicPartition] = []
+
+  /// The member's protocol: "classic" or "consumer". A group of the type "consumer" can have both.
+  public var type: String = String()
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _instanceID: String? = nil
+  fileprivate var _epoch: Int32? = nil
 }
 
 /// The committed offset and the lag of a group in one partition.
@@ -287,7 +310,7 @@ public nonisolated struct Cordwood_V1_DescribeGroupResponse: Sendable {
   /// The assignment strategy of the members, such as "range". Empty if the group has no members.
   public var `protocol`: String = String()
 
-  /// The number of rebalances so far.
+  /// The number of rebalances so far: the generation of a classic group, or the group epoch.
   public var generation: Int32 = 0
 
   /// The members, sorted by id.
@@ -296,11 +319,22 @@ public nonisolated struct Cordwood_V1_DescribeGroupResponse: Sendable {
   /// All partitions with a committed offset or an assigned member, sorted by topic and number.
   public var offsets: [Cordwood_V1_GroupOffset] = []
 
+  /// The group epoch for which the target assignments were computed. Absent for a classic group.
+  public var assignmentEpoch: Int32 {
+    get {_assignmentEpoch ?? 0}
+    set {_assignmentEpoch = newValue}
+  }
+  /// Returns true if `assignmentEpoch` has been explicitly set.
+  public var hasAssignmentEpoch: Bool {self._assignmentEpoch != nil}
+  /// Clears the value of `assignmentEpoch`. Subsequent reads from it will return its default value.
+  public mutating func clearAssignmentEpoch() {self._assignmentEpoch = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _group: Cordwood_V1_Group? = nil
+  fileprivate var _assignmentEpoch: Int32? = nil
 }
 
 /// Partitions of a topic.
@@ -536,13 +570,265 @@ public nonisolated struct Cordwood_V1_DeleteGroupResponse: Sendable {
   public init() {}
 }
 
+/// The group whose settings to return.
+public nonisolated struct Cordwood_V1_GetGroupSettingsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name.
+  public var group: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The settings of a group.
+public nonisolated struct Cordwood_V1_GetGroupSettingsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// All settings including defaults, sorted by name.
+  public var settings: [Cordwood_V1_Setting] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The settings to change.
+public nonisolated struct Cordwood_V1_ConfigureGroupRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the group.
+  public var group: String = String()
+
+  /// The settings to set, by name.
+  public var set: Dictionary<String,String> = [:]
+
+  /// The names of settings to reset to their defaults.
+  public var reset: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The settings after the change.
+public nonisolated struct Cordwood_V1_ConfigureGroupResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// All settings including defaults, sorted by name.
+  public var settings: [Cordwood_V1_Setting] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// Partitions of one topic in a member's assignment.
+public nonisolated struct Cordwood_V1_AssignedTopic: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The id of the topic, as in `Topic`.
+  public var topicID: String = String()
+
+  /// The name of the topic. Ignored in requests. Empty if the server does not know the id.
+  public var topic: String = String()
+
+  /// The numbers of the partitions.
+  public var partitions: [Int32] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The complete state of a member.
+public nonisolated struct Cordwood_V1_HeartbeatRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the group.
+  public var group: String = String()
+
+  /// A unique id that the member generates, and keeps while it runs.
+  public var memberID: String = String()
+
+  /// 0 to join, then the epoch of the last response. -1 to leave. -2 for a static member to leave
+  /// and keep its assignment until the session expires.
+  public var memberEpoch: Int32 = 0
+
+  /// The instance id of a static member.
+  public var instanceID: String {
+    get {_instanceID ?? String()}
+    set {_instanceID = newValue}
+  }
+  /// Returns true if `instanceID` has been explicitly set.
+  public var hasInstanceID: Bool {self._instanceID != nil}
+  /// Clears the value of `instanceID`. Subsequent reads from it will return its default value.
+  public mutating func clearInstanceID() {self._instanceID = nil}
+
+  /// The name of the application, for descriptions of the group.
+  public var clientID: String = String()
+
+  /// The subscribed topics.
+  public var topics: [String] = []
+
+  /// A regular expression in RE2 syntax. Topics whose whole name matches are subscribed too.
+  public var topicPattern: String = String()
+
+  /// The preferred assignor: "uniform" or "range". Empty for no preference.
+  public var assignor: String = String()
+
+  /// The time that the member may take to release a revoked partition before it is removed, in
+  /// milliseconds. 0 means five minutes.
+  public var rebalanceTimeoutMs: Int32 = 0
+
+  /// The partitions that the member owns. Omitting a revoked partition releases it.
+  public var owned: [Cordwood_V1_AssignedTopic] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _instanceID: String? = nil
+}
+
+/// The coordinator's response to a heartbeat.
+public nonisolated struct Cordwood_V1_HeartbeatResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The member epoch, for later heartbeats and commits.
+  public var memberEpoch: Int32 = 0
+
+  /// The time until the next heartbeat, in milliseconds.
+  public var heartbeatIntervalMs: Int32 = 0
+
+  /// The time without a heartbeat after which the member is removed, in milliseconds.
+  public var sessionTimeoutMs: Int32 = 0
+
+  /// All partitions that the member may read. Owned partitions that are not listed are revoked.
+  public var assignment: [Cordwood_V1_AssignedTopic] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// An offset to commit.
+public nonisolated struct Cordwood_V1_OffsetToCommit: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The id of the topic, from the assignment.
+  public var topicID: String = String()
+
+  /// The number of the partition.
+  public var partition: Int32 = 0
+
+  /// The offset of the next record to consume.
+  public var offset: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The offsets that a member commits.
+public nonisolated struct Cordwood_V1_CommitOffsetsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the group.
+  public var group: String = String()
+
+  /// The member id.
+  public var memberID: String = String()
+
+  /// The member epoch of the last heartbeat response.
+  public var memberEpoch: Int32 = 0
+
+  /// The offsets.
+  public var offsets: [Cordwood_V1_OffsetToCommit] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The response after the offsets became durable.
+public nonisolated struct Cordwood_V1_CommitOffsetsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The ids of topics that do not exist. Their offsets were not committed.
+  public var unknownTopicIds: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The partitions of one topic whose committed offsets to return.
+public nonisolated struct Cordwood_V1_FetchOffsetsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the group.
+  public var group: String = String()
+
+  /// The id of the topic, from the assignment.
+  public var topicID: String = String()
+
+  /// The numbers of the partitions.
+  public var partitions: [Int32] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The committed offsets of one topic.
+public nonisolated struct Cordwood_V1_FetchOffsetsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The offsets by partition number. Partitions without a committed offset are omitted.
+  public var offsets: Dictionary<Int32,Int64> = [:]
+
+  /// The partitions whose offsets an open transaction may replace. They are omitted from `offsets`;
+  /// ask again later.
+  public var pending: [Int32] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "cordwood.v1"
 
 nonisolated extension Cordwood_V1_Group: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Group"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}state\0\u{3}protocol_type\0\u{3}member_count\0\u{1}coordinator\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}state\0\u{3}protocol_type\0\u{3}member_count\0\u{1}coordinator\0\u{1}type\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -555,6 +841,7 @@ nonisolated extension Cordwood_V1_Group: SwiftProtobuf.Message, SwiftProtobuf._M
       case 3: try { try decoder.decodeSingularStringField(value: &self.protocolType) }()
       case 4: try { try decoder.decodeSingularInt32Field(value: &self.memberCount) }()
       case 5: try { try decoder.decodeSingularMessageField(value: &self._coordinator) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self.type) }()
       default: break
       }
     }
@@ -580,6 +867,9 @@ nonisolated extension Cordwood_V1_Group: SwiftProtobuf.Message, SwiftProtobuf._M
     try { if let v = self._coordinator {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     } }()
+    if !self.type.isEmpty {
+      try visitor.visitSingularStringField(value: self.type, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -589,6 +879,7 @@ nonisolated extension Cordwood_V1_Group: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.protocolType != rhs.protocolType {return false}
     if lhs.memberCount != rhs.memberCount {return false}
     if lhs._coordinator != rhs._coordinator {return false}
+    if lhs.type != rhs.type {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -631,7 +922,7 @@ nonisolated extension Cordwood_V1_Coordinator: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension Cordwood_V1_GroupMember: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".GroupMember"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}instance_id\0\u{3}client_id\0\u{3}client_host\0\u{1}assignment\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}instance_id\0\u{3}client_id\0\u{3}client_host\0\u{1}assignment\0\u{1}epoch\0\u{3}target_assignment\0\u{1}type\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -644,6 +935,9 @@ nonisolated extension Cordwood_V1_GroupMember: SwiftProtobuf.Message, SwiftProto
       case 3: try { try decoder.decodeSingularStringField(value: &self.clientID) }()
       case 4: try { try decoder.decodeSingularStringField(value: &self.clientHost) }()
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.assignment) }()
+      case 6: try { try decoder.decodeSingularInt32Field(value: &self._epoch) }()
+      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.targetAssignment) }()
+      case 8: try { try decoder.decodeSingularStringField(value: &self.type) }()
       default: break
       }
     }
@@ -669,6 +963,15 @@ nonisolated extension Cordwood_V1_GroupMember: SwiftProtobuf.Message, SwiftProto
     if !self.assignment.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.assignment, fieldNumber: 5)
     }
+    try { if let v = self._epoch {
+      try visitor.visitSingularInt32Field(value: v, fieldNumber: 6)
+    } }()
+    if !self.targetAssignment.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.targetAssignment, fieldNumber: 7)
+    }
+    if !self.type.isEmpty {
+      try visitor.visitSingularStringField(value: self.type, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -678,6 +981,9 @@ nonisolated extension Cordwood_V1_GroupMember: SwiftProtobuf.Message, SwiftProto
     if lhs.clientID != rhs.clientID {return false}
     if lhs.clientHost != rhs.clientHost {return false}
     if lhs.assignment != rhs.assignment {return false}
+    if lhs._epoch != rhs._epoch {return false}
+    if lhs.targetAssignment != rhs.targetAssignment {return false}
+    if lhs.type != rhs.type {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -874,7 +1180,7 @@ nonisolated extension Cordwood_V1_DescribeGroupRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_DescribeGroupResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".DescribeGroupResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{1}protocol\0\u{1}generation\0\u{1}members\0\u{1}offsets\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{1}protocol\0\u{1}generation\0\u{1}members\0\u{1}offsets\0\u{3}assignment_epoch\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -887,6 +1193,7 @@ nonisolated extension Cordwood_V1_DescribeGroupResponse: SwiftProtobuf.Message, 
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.generation) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
+      case 6: try { try decoder.decodeSingularInt32Field(value: &self._assignmentEpoch) }()
       default: break
       }
     }
@@ -912,6 +1219,9 @@ nonisolated extension Cordwood_V1_DescribeGroupResponse: SwiftProtobuf.Message, 
     if !self.offsets.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.offsets, fieldNumber: 5)
     }
+    try { if let v = self._assignmentEpoch {
+      try visitor.visitSingularInt32Field(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -921,6 +1231,7 @@ nonisolated extension Cordwood_V1_DescribeGroupResponse: SwiftProtobuf.Message, 
     if lhs.generation != rhs.generation {return false}
     if lhs.members != rhs.members {return false}
     if lhs.offsets != rhs.offsets {return false}
+    if lhs._assignmentEpoch != rhs._assignmentEpoch {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1286,6 +1597,490 @@ nonisolated extension Cordwood_V1_DeleteGroupResponse: SwiftProtobuf.Message, Sw
   }
 
   public static func ==(lhs: Cordwood_V1_DeleteGroupResponse, rhs: Cordwood_V1_DeleteGroupResponse) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_GetGroupSettingsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".GetGroupSettingsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.group) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.group.isEmpty {
+      try visitor.visitSingularStringField(value: self.group, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_GetGroupSettingsRequest, rhs: Cordwood_V1_GetGroupSettingsRequest) -> Bool {
+    if lhs.group != rhs.group {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_GetGroupSettingsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".GetGroupSettingsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.settings) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.settings.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.settings, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_GetGroupSettingsResponse, rhs: Cordwood_V1_GetGroupSettingsResponse) -> Bool {
+    if lhs.settings != rhs.settings {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ConfigureGroupRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ConfigureGroupRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{1}set\0\u{1}reset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.group) }()
+      case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.set) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.reset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.group.isEmpty {
+      try visitor.visitSingularStringField(value: self.group, fieldNumber: 1)
+    }
+    if !self.set.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: self.set, fieldNumber: 2)
+    }
+    if !self.reset.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.reset, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ConfigureGroupRequest, rhs: Cordwood_V1_ConfigureGroupRequest) -> Bool {
+    if lhs.group != rhs.group {return false}
+    if lhs.set != rhs.set {return false}
+    if lhs.reset != rhs.reset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ConfigureGroupResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ConfigureGroupResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.settings) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.settings.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.settings, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ConfigureGroupResponse, rhs: Cordwood_V1_ConfigureGroupResponse) -> Bool {
+    if lhs.settings != rhs.settings {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AssignedTopic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AssignedTopic"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}topic_id\0\u{1}topic\0\u{1}partitions\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topicID) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 3: try { try decoder.decodeRepeatedInt32Field(value: &self.partitions) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topicID.isEmpty {
+      try visitor.visitSingularStringField(value: self.topicID, fieldNumber: 1)
+    }
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 2)
+    }
+    if !self.partitions.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.partitions, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_AssignedTopic, rhs: Cordwood_V1_AssignedTopic) -> Bool {
+    if lhs.topicID != rhs.topicID {return false}
+    if lhs.topic != rhs.topic {return false}
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_HeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{3}member_id\0\u{3}member_epoch\0\u{3}instance_id\0\u{3}client_id\0\u{1}topics\0\u{3}topic_pattern\0\u{1}assignor\0\u{3}rebalance_timeout_ms\0\u{1}owned\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.group) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.memberID) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.memberEpoch) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self._instanceID) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.clientID) }()
+      case 6: try { try decoder.decodeRepeatedStringField(value: &self.topics) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.topicPattern) }()
+      case 8: try { try decoder.decodeSingularStringField(value: &self.assignor) }()
+      case 9: try { try decoder.decodeSingularInt32Field(value: &self.rebalanceTimeoutMs) }()
+      case 10: try { try decoder.decodeRepeatedMessageField(value: &self.owned) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.group.isEmpty {
+      try visitor.visitSingularStringField(value: self.group, fieldNumber: 1)
+    }
+    if !self.memberID.isEmpty {
+      try visitor.visitSingularStringField(value: self.memberID, fieldNumber: 2)
+    }
+    if self.memberEpoch != 0 {
+      try visitor.visitSingularInt32Field(value: self.memberEpoch, fieldNumber: 3)
+    }
+    try { if let v = self._instanceID {
+      try visitor.visitSingularStringField(value: v, fieldNumber: 4)
+    } }()
+    if !self.clientID.isEmpty {
+      try visitor.visitSingularStringField(value: self.clientID, fieldNumber: 5)
+    }
+    if !self.topics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.topics, fieldNumber: 6)
+    }
+    if !self.topicPattern.isEmpty {
+      try visitor.visitSingularStringField(value: self.topicPattern, fieldNumber: 7)
+    }
+    if !self.assignor.isEmpty {
+      try visitor.visitSingularStringField(value: self.assignor, fieldNumber: 8)
+    }
+    if self.rebalanceTimeoutMs != 0 {
+      try visitor.visitSingularInt32Field(value: self.rebalanceTimeoutMs, fieldNumber: 9)
+    }
+    if !self.owned.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.owned, fieldNumber: 10)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_HeartbeatRequest, rhs: Cordwood_V1_HeartbeatRequest) -> Bool {
+    if lhs.group != rhs.group {return false}
+    if lhs.memberID != rhs.memberID {return false}
+    if lhs.memberEpoch != rhs.memberEpoch {return false}
+    if lhs._instanceID != rhs._instanceID {return false}
+    if lhs.clientID != rhs.clientID {return false}
+    if lhs.topics != rhs.topics {return false}
+    if lhs.topicPattern != rhs.topicPattern {return false}
+    if lhs.assignor != rhs.assignor {return false}
+    if lhs.rebalanceTimeoutMs != rhs.rebalanceTimeoutMs {return false}
+    if lhs.owned != rhs.owned {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_HeartbeatResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".HeartbeatResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}member_epoch\0\u{3}heartbeat_interval_ms\0\u{3}session_timeout_ms\0\u{1}assignment\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt32Field(value: &self.memberEpoch) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.heartbeatIntervalMs) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.sessionTimeoutMs) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.assignment) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.memberEpoch != 0 {
+      try visitor.visitSingularInt32Field(value: self.memberEpoch, fieldNumber: 1)
+    }
+    if self.heartbeatIntervalMs != 0 {
+      try visitor.visitSingularInt32Field(value: self.heartbeatIntervalMs, fieldNumber: 2)
+    }
+    if self.sessionTimeoutMs != 0 {
+      try visitor.visitSingularInt32Field(value: self.sessionTimeoutMs, fieldNumber: 3)
+    }
+    if !self.assignment.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.assignment, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_HeartbeatResponse, rhs: Cordwood_V1_HeartbeatResponse) -> Bool {
+    if lhs.memberEpoch != rhs.memberEpoch {return false}
+    if lhs.heartbeatIntervalMs != rhs.heartbeatIntervalMs {return false}
+    if lhs.sessionTimeoutMs != rhs.sessionTimeoutMs {return false}
+    if lhs.assignment != rhs.assignment {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_OffsetToCommit: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".OffsetToCommit"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}topic_id\0\u{1}partition\0\u{1}offset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topicID) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.partition) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.offset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topicID.isEmpty {
+      try visitor.visitSingularStringField(value: self.topicID, fieldNumber: 1)
+    }
+    if self.partition != 0 {
+      try visitor.visitSingularInt32Field(value: self.partition, fieldNumber: 2)
+    }
+    if self.offset != 0 {
+      try visitor.visitSingularInt64Field(value: self.offset, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_OffsetToCommit, rhs: Cordwood_V1_OffsetToCommit) -> Bool {
+    if lhs.topicID != rhs.topicID {return false}
+    if lhs.partition != rhs.partition {return false}
+    if lhs.offset != rhs.offset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_CommitOffsetsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".CommitOffsetsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{3}member_id\0\u{3}member_epoch\0\u{1}offsets\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.group) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.memberID) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.memberEpoch) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.group.isEmpty {
+      try visitor.visitSingularStringField(value: self.group, fieldNumber: 1)
+    }
+    if !self.memberID.isEmpty {
+      try visitor.visitSingularStringField(value: self.memberID, fieldNumber: 2)
+    }
+    if self.memberEpoch != 0 {
+      try visitor.visitSingularInt32Field(value: self.memberEpoch, fieldNumber: 3)
+    }
+    if !self.offsets.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.offsets, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_CommitOffsetsRequest, rhs: Cordwood_V1_CommitOffsetsRequest) -> Bool {
+    if lhs.group != rhs.group {return false}
+    if lhs.memberID != rhs.memberID {return false}
+    if lhs.memberEpoch != rhs.memberEpoch {return false}
+    if lhs.offsets != rhs.offsets {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_CommitOffsetsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".CommitOffsetsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}unknown_topic_ids\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.unknownTopicIds) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.unknownTopicIds.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.unknownTopicIds, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_CommitOffsetsResponse, rhs: Cordwood_V1_CommitOffsetsResponse) -> Bool {
+    if lhs.unknownTopicIds != rhs.unknownTopicIds {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_FetchOffsetsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".FetchOffsetsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}group\0\u{3}topic_id\0\u{1}partitions\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.group) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.topicID) }()
+      case 3: try { try decoder.decodeRepeatedInt32Field(value: &self.partitions) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.group.isEmpty {
+      try visitor.visitSingularStringField(value: self.group, fieldNumber: 1)
+    }
+    if !self.topicID.isEmpty {
+      try visitor.visitSingularStringField(value: self.topicID, fieldNumber: 2)
+    }
+    if !self.partitions.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.partitions, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_FetchOffsetsRequest, rhs: Cordwood_V1_FetchOffsetsRequest) -> Bool {
+    if lhs.group != rhs.group {return false}
+    if lhs.topicID != rhs.topicID {return false}
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_FetchOffsetsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".FetchOffsetsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offsets\0\u{1}pending\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufInt32,SwiftProtobuf.ProtobufInt64>.self, value: &self.offsets) }()
+      case 2: try { try decoder.decodeRepeatedInt32Field(value: &self.pending) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.offsets.isEmpty {
+      try visitor.visitMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufInt32,SwiftProtobuf.ProtobufInt64>.self, value: self.offsets, fieldNumber: 1)
+    }
+    if !self.pending.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.pending, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_FetchOffsetsResponse, rhs: Cordwood_V1_FetchOffsetsResponse) -> Bool {
+    if lhs.offsets != rhs.offsets {return false}
+    if lhs.pending != rhs.pending {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -40,6 +40,45 @@ public nonisolated struct Cordwood_V1_Topic: Sendable {
   /// All settings including defaults, sorted by name.
   public var settings: [Cordwood_V1_Setting] = []
 
+  /// The totals over all partitions. Present only if `ListTopics` was asked for them.
+  public var statistics: Cordwood_V1_TopicStatistics {
+    get {_statistics ?? Cordwood_V1_TopicStatistics()}
+    set {_statistics = newValue}
+  }
+  /// Returns true if `statistics` has been explicitly set.
+  public var hasStatistics: Bool {self._statistics != nil}
+  /// Clears the value of `statistics`. Subsequent reads from it will return its default value.
+  public mutating func clearStatistics() {self._statistics = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _statistics: Cordwood_V1_TopicStatistics? = nil
+}
+
+/// The totals over the partitions of a topic.
+public nonisolated struct Cordwood_V1_TopicStatistics: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The sum of end offset minus start offset. Includes transaction markers and offsets that
+  /// compaction has removed.
+  public var records: Int64 = 0
+
+  /// The size of one replica of each partition, in bytes.
+  public var sizeBytes: Int64 = 0
+
+  /// The replication factor: the lowest number of replicas of a partition.
+  public var replicas: Int32 = 0
+
+  /// The number of partitions with a replica that is not in sync.
+  public var underReplicatedPartitions: Int32 = 0
+
+  /// The number of partitions without a reachable replica. `records` and `size_bytes` omit them.
+  public var unreachablePartitions: Int32 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -102,6 +141,12 @@ public nonisolated struct Cordwood_V1_Partition: Sendable {
 
   /// The offset below which compaction has left one record for each key. 0 if it has not run.
   public var cleanOffset: Int64 = 0
+
+  /// The name of the leader. Empty like `leader_address`.
+  public var leader: String = String()
+
+  /// The names of the `replicas` that are in sync.
+  public var inSyncReplicas: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -176,6 +221,9 @@ public nonisolated struct Cordwood_V1_ListTopicsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  /// Whether to return the `statistics` of each topic, which queries the partition leaders.
+  public var statistics: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -437,7 +485,7 @@ fileprivate nonisolated let _protobuf_package = "cordwood.v1"
 
 nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Topic"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{3}partition_count\0\u{1}settings\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{3}partition_count\0\u{1}settings\0\u{1}statistics\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -449,12 +497,17 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularStringField(value: &self.id) }()
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.partitionCount) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.settings) }()
+      case 5: try { try decoder.decodeSingularMessageField(value: &self._statistics) }()
       default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.name.isEmpty {
       try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
     }
@@ -467,6 +520,9 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.settings.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.settings, fieldNumber: 4)
     }
+    try { if let v = self._statistics {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -475,6 +531,57 @@ nonisolated extension Cordwood_V1_Topic: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.id != rhs.id {return false}
     if lhs.partitionCount != rhs.partitionCount {return false}
     if lhs.settings != rhs.settings {return false}
+    if lhs._statistics != rhs._statistics {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_TopicStatistics: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".TopicStatistics"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}records\0\u{3}size_bytes\0\u{1}replicas\0\u{3}under_replicated_partitions\0\u{3}unreachable_partitions\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.records) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.sizeBytes) }()
+      case 3: try { try decoder.decodeSingularInt32Field(value: &self.replicas) }()
+      case 4: try { try decoder.decodeSingularInt32Field(value: &self.underReplicatedPartitions) }()
+      case 5: try { try decoder.decodeSingularInt32Field(value: &self.unreachablePartitions) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.records != 0 {
+      try visitor.visitSingularInt64Field(value: self.records, fieldNumber: 1)
+    }
+    if self.sizeBytes != 0 {
+      try visitor.visitSingularInt64Field(value: self.sizeBytes, fieldNumber: 2)
+    }
+    if self.replicas != 0 {
+      try visitor.visitSingularInt32Field(value: self.replicas, fieldNumber: 3)
+    }
+    if self.underReplicatedPartitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.underReplicatedPartitions, fieldNumber: 4)
+    }
+    if self.unreachablePartitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.unreachablePartitions, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_TopicStatistics, rhs: Cordwood_V1_TopicStatistics) -> Bool {
+    if lhs.records != rhs.records {return false}
+    if lhs.sizeBytes != rhs.sizeBytes {return false}
+    if lhs.replicas != rhs.replicas {return false}
+    if lhs.underReplicatedPartitions != rhs.underReplicatedPartitions {return false}
+    if lhs.unreachablePartitions != rhs.unreachablePartitions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -522,7 +629,7 @@ nonisolated extension Cordwood_V1_Setting: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Partition"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0\u{3}clean_offset\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0\u{3}clean_offset\0\u{1}leader\0\u{3}in_sync_replicas\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -540,6 +647,8 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
       case 8: try { try decoder.decodeSingularStringField(value: &self.leaderAddress) }()
       case 9: try { try decoder.decodeRepeatedStringField(value: &self.replicas) }()
       case 10: try { try decoder.decodeSingularInt64Field(value: &self.cleanOffset) }()
+      case 11: try { try decoder.decodeSingularStringField(value: &self.leader) }()
+      case 12: try { try decoder.decodeRepeatedStringField(value: &self.inSyncReplicas) }()
       default: break
       }
     }
@@ -576,6 +685,12 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if self.cleanOffset != 0 {
       try visitor.visitSingularInt64Field(value: self.cleanOffset, fieldNumber: 10)
     }
+    if !self.leader.isEmpty {
+      try visitor.visitSingularStringField(value: self.leader, fieldNumber: 11)
+    }
+    if !self.inSyncReplicas.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.inSyncReplicas, fieldNumber: 12)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -590,6 +705,8 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if lhs.leaderAddress != rhs.leaderAddress {return false}
     if lhs.replicas != rhs.replicas {return false}
     if lhs.cleanOffset != rhs.cleanOffset {return false}
+    if lhs.leader != rhs.leader {return false}
+    if lhs.inSyncReplicas != rhs.inSyncReplicas {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -711,18 +828,29 @@ nonisolated extension Cordwood_V1_CreateTopicResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_ListTopicsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ListTopicsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}statistics\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.statistics) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.statistics != false {
+      try visitor.visitSingularBoolField(value: self.statistics, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ListTopicsRequest, rhs: Cordwood_V1_ListTopicsRequest) -> Bool {
+    if lhs.statistics != rhs.statistics {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
