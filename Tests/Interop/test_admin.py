@@ -160,7 +160,7 @@ def test_the_level_of_the_log_and_its_requests(binary, make_server):
 def test_an_address_in_use_leaves_the_server_without_the_port(server, make_server):
     other = make_server({"listen.admin.address": server.admin})
     assert other.admin is None
-    assert "there is no admin port" in other.log() and "CW-3004" not in other.log()
+    assert "admin port disabled" in other.log() and "CW-3004" not in other.log()
     Client(other.channel()).produce("default", [b"one"])
 
 

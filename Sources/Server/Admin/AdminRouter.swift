@@ -86,24 +86,30 @@ enum AdminRouter {
     private static func addAPI(to router: Router<AdminContext>, _ parts: AdminParts) {
         let api = router.group("/api/v1")
             .add(middleware: AuthenticationGate(isRequired: parts.requiresAuthentication))
-        let services = parts.services
         for route in Route.all {
             api.on(RouterPath(route.path), method: route.method) { request, context in
-                try await route.answer(request, context, services)
+                try await route.answer(request, context, parts)
             }
         }
-        let records = RecordRoutes(services: services)
+        let records = RecordRoutes(services: parts.services)
         api.get("/topics/{topic}/records") { try await records.page($0, $1) }
         api.get("/topics/{topic}/offsets") { try await records.offsets($0, $1) }
         api.get("/topics/{topic}/tail") { try await records.tail($0, $1) }
-        api.get("/whoami") { _, context in
+        api.get("/whoami") { request, context in
+            // The challenge makes a browser prompt for a password, without a denial in the audit log.
+            if request.uri.query == "login" { try context.requireAuthentication() }
             let scope = parts.broker.scope(of: context.caller, request: "whoami")
+            let allowed = scope.allowedOperations(on: .cluster)
+            let operations = AccessCore.Operation.allCases
+                .filter { allowed.contains(OperationSet($0)) }
+                .map { JSON.string($0.kafkaName) }
             return Response.json(
                 Array(
                     JSON.object([
                         .init("principal", .string(context.caller.principal.name)),
                         .init("proof", .string("\(context.caller.principal.proof)")),
                         .init("mode", .string(scope.accessMode.word)),
+                        .init("cluster_operations", .array(operations)),
                     ]).text.utf8))
         }
         api.get("/openapi.json") { _, _ in Response.json(Array(OpenAPI.document.text.utf8)) }
@@ -116,7 +122,7 @@ struct StartGate: RouterMiddleware {
         .serviceUnavailable,
         Fault(
             .unreachable, "the server is starting",
-            hint: "Try again later; its log says what it waits for."))
+            hint: "Try again later. The server log shows the startup progress."))
 
     func handle(
         _ request: Request, context: AdminContext,

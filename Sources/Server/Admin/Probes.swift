@@ -36,7 +36,7 @@ struct Probes: Sendable {
             try authorize(context)
             text =
                 found.isEmpty
-                ? "ok: the server takes requests"
+                ? "ok: the server is ready"
                 : found.map { "\($0.rawValue): \($0.reason)" }.joined(separator: "\n")
         }
         return Self.response(found.isEmpty ? .ok : .serviceUnavailable, text)
@@ -48,8 +48,8 @@ struct Probes: Sendable {
         for word in list.split(separator: ",") {
             guard let obstacle = Readiness.Obstacle(rawValue: String(word)) else {
                 throw Fault(
-                    .invalidArgument, "there is no state '\(word)' to exclude",
-                    hint: "The states are \(Readiness.Obstacle.words).")
+                    .invalidArgument, "unknown state '\(word)' in exclude",
+                    hint: "Valid states: \(Readiness.Obstacle.words).")
             }
             excluded.append(obstacle)
         }

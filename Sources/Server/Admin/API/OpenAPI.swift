@@ -95,7 +95,7 @@ enum OpenAPI {
                     .init(
                         "200",
                         .object([
-                            .init("description", .string("The answer.")),
+                            .init("description", .string("The response.")),
                             .init("content", content(route.response)),
                         ])),
                     .init(

@@ -27,7 +27,8 @@ struct RecordRoutes: Sendable {
         let isolation = try query.isolation()
         let limit = Int(try query.number("limit") ?? Int64(Self.limitDefault))
         guard (1...Self.limitMax).contains(limit) else {
-            throw Fault(.invalidArgument, "limit is 1 to \(Self.limitMax), not \(limit)")
+            throw Fault(
+                .invalidArgument, "limit must be between 1 and \(Self.limitMax), not \(limit)")
         }
         var position = Cordwood_V1_StartPosition()
         position.partition.topic = context.parameter("topic")
@@ -211,7 +212,8 @@ struct RecordRoutes: Sendable {
             guard fields.count == 2, let number = Int32(fields[0]), let offset = Int64(fields[1])
             else {
                 throw Fault(
-                    .invalidArgument, "'\(part)' is no partition with an offset, such as 0=42")
+                    .invalidArgument,
+                    "invalid position '\(part)': expected partition=offset, such as 0=42")
             }
             offsets[number] = offset
         }
@@ -245,8 +247,8 @@ private struct Query {
         fields = RequestFields.parse(query: request.uri.query ?? "")
         if let unknown = fields.first(where: { !allowed.contains($0.name) }) {
             throw Fault(
-                .invalidArgument, "there is no parameter '\(unknown.name)' here",
-                hint: "There are \(allowed.joined(separator: ", ")).")
+                .invalidArgument, "unknown parameter '\(unknown.name)'",
+                hint: "Valid parameters: \(allowed.joined(separator: ", ")).")
         }
     }
 
@@ -257,14 +259,15 @@ private struct Query {
         case "committed": return .committed
         case "uncommitted": return .uncommitted
         case let other:
-            throw Fault(.invalidArgument, "isolation is committed or uncommitted, not '\(other)'")
+            throw Fault(
+                .invalidArgument, "isolation must be committed or uncommitted, not '\(other)'")
         }
     }
 
     func number(_ name: String) throws(Fault) -> Int64? {
         guard let text = text(name) else { return nil }
         guard let number = Int64(text) else {
-            throw Fault(.invalidArgument, "\(name) is a number, not '\(text)'")
+            throw Fault(.invalidArgument, "\(name) must be an integer, not '\(text)'")
         }
         return number
     }

@@ -11,7 +11,7 @@ internal import SwiftProtobuf
 
 /// A path of the JSON API, which stands for a method of a gRPC service.
 struct Route: Sendable {
-    typealias Answer = @Sendable (Request, AdminContext, ServiceCalls) async throws -> Response
+    typealias Answer = @Sendable (Request, AdminContext, AdminParts) async throws -> Response
 
     let method: HTTPRequest.Method
     /// With `{topic}` for a parameter.
@@ -28,11 +28,14 @@ struct Route: Sendable {
     ///
     /// The fields of the request come from the path, from the query, and from the body.
     ///
-    /// - Parameter names: The fields of parameters that are called otherwise.
+    /// - Parameters:
+    ///   - names: The fields of parameters that are called otherwise.
+    ///   - check: A check that HTTP requests need in addition to those of the service.
     init<Input: Message, Output: Message>(
         _ method: HTTPRequest.Method, _ path: String, _ service: MethodDescriptor,
         _ input: Input.Type, _ output: Output.Type,
-        names: [String: String] = [:]
+        names: [String: String] = [:],
+        check: (@Sendable (Input, RequestScope) throws -> Void)? = nil
     ) {
         self.method = method
         self.path = path
@@ -43,7 +46,7 @@ struct Route: Sendable {
             .map { String($0.dropFirst().dropLast()) }
         let fields = Dictionary(uniqueKeysWithValues: parameters.map { ($0, names[$0] ?? $0) })
         self.fields = fields
-        answer = { request, context, services in
+        answer = { request, context, parts in
             var request = request
             let body = try await request.collectBody(upTo: AdminContext.bodyBytesMax)
             let values =
@@ -51,7 +54,9 @@ struct Route: Sendable {
                 + RequestFields.parse(query: request.uri.query ?? "")
             let message = try RequestFields.message(
                 input, of: values, body: Array(buffer: body))
-            let answer: Output = try await services.call(service, message, for: context.caller)
+            try check?(message, parts.broker.scope(of: context.caller, request: service.method))
+            let answer: Output = try await parts.services.call(
+                service, message, for: context.caller)
             return .json(try MessageJSON.text(of: answer))
         }
     }

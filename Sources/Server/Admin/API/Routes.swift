@@ -59,6 +59,9 @@ extension Route {
         Route(
             .patch, "/topic-defaults", Topics.ConfigureTopicDefaults.descriptor,
             Topics.ConfigureTopicDefaults.Input.self, Topics.ConfigureTopicDefaults.Output.self),
+        Route(
+            .post, "/records", Logs.Produce.descriptor, Logs.Produce.Input.self,
+            Logs.Produce.Output.self, check: { try RouteChecks.auditProduce($0, in: $1) }),
     ]
 
     private static let groups: [Route] = [
@@ -68,6 +71,12 @@ extension Route {
         Route(
             .get, "/groups/{group}", Groups.DescribeGroup.descriptor,
             Groups.DescribeGroup.Input.self, Groups.DescribeGroup.Output.self),
+        Route(
+            .delete, "/groups/{group}", Groups.DeleteGroup.descriptor,
+            Groups.DeleteGroup.Input.self, Groups.DeleteGroup.Output.self),
+        Route(
+            .post, "/groups/{group}/reset-offsets", Groups.ResetOffsets.descriptor,
+            Groups.ResetOffsets.Input.self, Groups.ResetOffsets.Output.self),
     ]
 
     private static let transactions: [Route] = [
@@ -88,14 +97,30 @@ extension Route {
             .get, "/access/rules", Access.ListAccessRules.descriptor,
             Access.ListAccessRules.Input.self, Access.ListAccessRules.Output.self),
         Route(
+            .post, "/access/rules", Access.AddAccessRules.descriptor,
+            Access.AddAccessRules.Input.self, Access.AddAccessRules.Output.self),
+        Route(
+            .post, "/access/rules/remove", Access.RemoveAccessRules.descriptor,
+            Access.RemoveAccessRules.Input.self, Access.RemoveAccessRules.Output.self,
+            check: { request, _ in try RouteChecks.requireFilter(request) }),
+        Route(
             .get, "/access/check", Access.CheckAccess.descriptor, Access.CheckAccess.Input.self,
             Access.CheckAccess.Output.self),
         Route(
             .get, "/users", Access.ListUsers.descriptor, Access.ListUsers.Input.self,
             Access.ListUsers.Output.self),
         Route(
+            .put, "/users/{user}", Access.SetUserCredentials.descriptor,
+            Access.SetUserCredentials.Input.self, Access.SetUserCredentials.Output.self),
+        Route(
+            .delete, "/users/{user}", Access.RemoveUser.descriptor, Access.RemoveUser.Input.self,
+            Access.RemoveUser.Output.self),
+        Route(
             .get, "/quotas", Access.ListQuotas.descriptor, Access.ListQuotas.Input.self,
             Access.ListQuotas.Output.self),
+        Route(
+            .patch, "/quotas", Access.SetQuotas.descriptor, Access.SetQuotas.Input.self,
+            Access.SetQuotas.Output.self),
         Route(
             .get, "/refused-keys", Access.ListRefusedKeys.descriptor,
             Access.ListRefusedKeys.Input.self, Access.ListRefusedKeys.Output.self),

@@ -29,11 +29,13 @@ enum ErrorResponse {
                 error.fault.hint ?? error.fault.code.remedy)
         case let fault as Fault:
             return make(
-                .badRequest, fault.code.text, fault.message, fault.hint ?? fault.code.remedy)
+                fault.code == .accessDenied ? .forbidden : .badRequest, fault.code.text,
+                fault.message, fault.hint ?? fault.code.remedy)
         case let error as RPCError: return make(of: error)
         case is NIOTooManyBytesError:
             return make(
-                .contentTooLarge, "", "the body is over \(AdminContext.bodyBytesMax) bytes", "")
+                .contentTooLarge, "", "the request body exceeds \(AdminContext.bodyBytesMax) bytes",
+                "")
         case let error as HTTPError:
             return make(error.status, "", error.body ?? error.status.reasonPhrase, "")
         default: return make(.internalServerError, "", "\(error)", "")

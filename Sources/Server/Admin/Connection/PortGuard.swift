@@ -43,8 +43,9 @@ struct PortGuard: RouterMiddleware {
             throw HTTPFault(
                 .misdirectedRequest,
                 Fault(
-                    .invalidArgument, "this server is not called '\(Self.name(in: host))'",
-                    hint: "Use its address, or set listen.admin.advertise to that name."))
+                    .invalidArgument, "unknown host name '\(Self.name(in: host))'",
+                    hint: "Use the server's IP address, or set listen.admin.advertise to that name."
+                ))
         }
         guard ![.get, .head].contains(request.method) else { return }
         let site = request.headers[.secFetchSite]
@@ -56,14 +57,15 @@ struct PortGuard: RouterMiddleware {
             throw HTTPFault(
                 .forbidden,
                 Fault(
-                    .invalidArgument, "a request that changes something needs 'X-Cordwood: 1'",
+                    .invalidArgument,
+                    "write requests must be same-origin and have the header 'X-Cordwood: 1'",
                     hint: "Add that header, and 'Content-Type: application/json'."))
         }
         let type = request.headers[.contentType]?.split(separator: ";").first
         guard request.method == .delete || type == "application/json" else {
             throw HTTPFault(
                 .unsupportedMediaType,
-                Fault(.invalidArgument, "the body must have the type application/json"))
+                Fault(.invalidArgument, "Content-Type must be application/json"))
         }
     }
 

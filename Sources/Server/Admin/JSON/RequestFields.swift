@@ -46,15 +46,15 @@ enum RequestFields {
         _ type: Value.Type, of fields: [(name: String, value: String)], body: [UInt8]
     ) throws(Fault) -> Value {
         var message = Value()
-        if !body.isEmpty { message = try parse(body, "the body") }
+        if !body.isEmpty { message = try parse(body, "the request body") }
         guard !fields.isEmpty else { return message }
         let schema = MessageSchema.of(Value.protoMessageName)
         var members: [JSON.Member] = []
         for (name, value) in fields {
             guard let field = schema.fields.first(where: { $0.name == name }) else {
                 throw Fault(
-                    .invalidArgument, "there is no field '\(name)' here",
-                    hint: "The fields are \(schema.fields.map(\.name).joined(separator: ", ")).")
+                    .invalidArgument, "unknown field '\(name)'",
+                    hint: "Valid fields: \(schema.fields.map(\.name).joined(separator: ", ")).")
             }
             let json: JSON =
                 field.kind == .bool && ["true", "false"].contains(value)
@@ -71,11 +71,11 @@ enum RequestFields {
                 members.append(.init(name, .array([json])))
             }
         }
-        let named: Value = try parse(Array(JSON.object(members).text.utf8), "the address")
+        let named: Value = try parse(Array(JSON.object(members).text.utf8), "the URL")
         do {
             try message.merge(serializedBytes: try named.serializedBytes() as [UInt8])
         } catch {
-            throw Fault(.invalidArgument, "the address and the body do not fit together: \(error)")
+            throw Fault(.invalidArgument, "the URL conflicts with the request body: \(error)")
         }
         return message
     }
@@ -86,7 +86,8 @@ enum RequestFields {
         do {
             return try Value(jsonUTF8Bytes: json)
         } catch {
-            throw Fault(.invalidArgument, "\(place) is no \(Value.protoMessageName): \(error)")
+            throw Fault(
+                .invalidArgument, "\(place) is not a valid \(Value.protoMessageName): \(error)")
         }
     }
 }

@@ -11,7 +11,7 @@ public enum AdminReference {
             <!-- Written by scripts/generate-docs from Sources/Server/Meters. -->
             # Metrics
 
-            Each server shows its own at `/metrics` of `listen.admin.address`, in Prometheus' text format \
+            Each server exposes its metrics at `/metrics` of `listen.admin.address`, in Prometheus' text format \
             and as OpenMetrics. [Observability](../guides/observability.md) shows how to use them. \
             Histograms have buckets at the powers of 2 from 61 µs to 64 s.
 

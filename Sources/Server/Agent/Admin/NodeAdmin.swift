@@ -34,7 +34,7 @@ struct NodeAdmin: Sendable {
         } catch {
             let fault = Listener.fault(error, listeningOn: address, flag: "--admin")
             parts.logger.error(
-                "there is no admin port",
+                "admin port disabled: cannot listen",
                 metadata: [
                     "error": "\(fault.message)", "err_code": "\(fault.code.text)",
                     "hint": "\(fault.hint ?? fault.code.remedy)",
