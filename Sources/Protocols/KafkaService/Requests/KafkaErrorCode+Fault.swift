@@ -26,6 +26,8 @@ extension KafkaErrorCode {
         case .groupNotFound: self = .groupIdNotFound
         case .groupNotEmpty: self = .nonEmptyGroup
         case .invalidGroup: self = .invalidGroupId
+        case .memberFenced: self = .unknownMemberId
+        case .instanceInUse: self = .fencedInstanceId
         case .userNotFound: self = .resourceNotFound
         case .transactionNotFound: self = .invalidProducerIdMapping
         case .invalidTransactionState: self = .invalidTxnState
