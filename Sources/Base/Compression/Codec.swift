@@ -94,11 +94,11 @@ extension CompressionError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .unsupported(let codec):
-            "compression codec \(codec) is not served here: its library is missing; install it with "
-                + "'apt-get install \(codec.debianPackage ?? "")'"
-        case .damaged: "the compressed bytes are damaged"
-        case .overLimit(let limit): "the compressed bytes open to more than \(limit) bytes"
-        case .outOfMemory: "there is no memory to compress or open bytes"
+            "compression codec \(codec) is not available: its library is missing; install it "
+                + "with 'apt-get install \(codec.debianPackage ?? "")'"
+        case .damaged: "the compressed data is corrupt"
+        case .overLimit(let limit): "the decompressed size exceeds \(limit) bytes"
+        case .outOfMemory: "out of memory during compression or decompression"
         }
     }
 }

@@ -11,7 +11,7 @@ extension Error {
         }
         guard case .handshakeFailed(let cause)? = self as? NIOSSLError else { return nil }
         if cause == .sslError([.eofDuringHandshake]) {
-            return "the client left during the TLS handshake"
+            return "the client disconnected during the TLS handshake"
         }
         let reason = cause.reason
         return Self.clientFailures[reason] ?? "the TLS handshake failed: \(reason)"
@@ -26,7 +26,7 @@ extension Error {
         // With TLS 1.3 the server refuses a client only after the client's part of the handshake.
         case let error as BoringSSLError: cause = error
         case NIOSSLError.unableToValidateCertificate, is NIOSSLExtraError:
-            return "the server's certificate is for other addresses"
+            return "the server's certificate is not valid for this address"
         default: return nil
         }
         if cause == .sslError([.eofDuringHandshake]) {
@@ -49,22 +49,23 @@ extension Error {
     }
 
     private static var clientFailures: [String: String] {
-        let plaintext = "the client does not speak TLS"
+        let plaintext = "the client does not use TLS"
         let distrust = "the client does not trust the server's certificate"
         return [
-            "PEER_DID_NOT_RETURN_A_CERTIFICATE": "the client showed no certificate",
+            "PEER_DID_NOT_RETURN_A_CERTIFICATE": "the client presented no certificate",
             "NO_COMMON_SIGNATURE_ALGORITHMS": "the client does not support the server's key type",
             "WRONG_SIGNATURE_TYPE": "the client's key type or signature algorithm is not supported",
             "KEY_USAGE_BIT_INCORRECT": """
-            the client's certificate is not for clients: it lacks the key usage digitalSignature
+            the client's certificate is not valid for client authentication: it lacks the key \
+            usage digitalSignature
             """,
             "UNSUPPORTED_ALGORITHM": "the client's key type is not supported",
             "HTTP_REQUEST": plaintext,
             "HTTPS_PROXY_REQUEST": plaintext,
             "WRONG_VERSION_NUMBER": plaintext,
-            "UNSUPPORTED_PROTOCOL": "the client speaks neither TLS 1.2 nor 1.3",
+            "UNSUPPORTED_PROTOCOL": "the client supports neither TLS 1.2 nor 1.3",
             "NO_SHARED_CIPHER": """
-            the client supports no cipher suite that fits tls.ciphers and the server's key type
+            the client supports no cipher suite that matches tls.ciphers and the server's key type
             """,
             "TLSV1_ALERT_UNKNOWN_CA": distrust,
             "SSLV3_ALERT_BAD_CERTIFICATE": distrust,
@@ -74,14 +75,14 @@ extension Error {
     }
 
     private static var serverFailures: [String: String] {
-        let missing = "the server wants a certificate of the client"
+        let missing = "the server requires a client certificate"
         let distrust = "the server does not trust the client's certificate"
         return [
             "CERTIFICATE_VERIFY_FAILED": """
-            the server's certificate is expired, not for servers, or not signed by an authority \
-            that the client trusts
+            the server's certificate is expired, not valid for server authentication, or not \
+            signed by a CA that the client trusts
             """,
-            "WRONG_VERSION_NUMBER": "the server does not speak TLS",
+            "WRONG_VERSION_NUMBER": "the server does not use TLS",
             "TLSV1_ALERT_CERTIFICATE_REQUIRED": missing,
             "TLSV13_ALERT_CERTIFICATE_REQUIRED": missing,
             "SSLV3_ALERT_HANDSHAKE_FAILURE": missing,

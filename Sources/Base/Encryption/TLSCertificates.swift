@@ -124,18 +124,18 @@ struct TLSCertificates: Sendable {
 
     private func nameProblems(of own: DecodedCertificate, _ options: TLSOptions) -> [Problem] {
         var problems = options.advertisedHosts.filter { !own.matches(host: $0) }.map {
-            problem(.host($0), "is not for the advertised host \($0)")
+            problem(.host($0), "is not valid for the advertised host \($0)")
         }
         guard let servers = options.servers else { return problems }
         guard let name = own.name else {
-            return problems + [problem(.serverName, "has no name, or several")]
+            return problems + [problem(.serverName, "does not have exactly one name")]
         }
         switch (servers.isEmpty ? ownNames ?? servers : servers).match(name) {
         case nil:
-            problems.append(problem(.serverName, "is that of \(name), which is not in tls.servers"))
+            problems.append(problem(.serverName, "identifies \(name), which is not in tls.servers"))
         case .node(let id) where id != options.node:
             problems.append(
-                problem(.serverName, "is that of the server \(id), not \(options.node)"))
+                problem(.serverName, "identifies server \(id), not \(options.node)"))
         default: break
         }
         return problems

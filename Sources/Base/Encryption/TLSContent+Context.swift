@@ -104,7 +104,8 @@ extension TLSContent {
             } catch NIOSSLError.failedToLoadPrivateKey {
                 throw Fault(
                     .certificateUnusable,
-                    "the key in \(files.key) is not that of the certificate in \(files.certificate)"
+                    "the key in \(files.key) does not match the certificate in "
+                        + "\(files.certificate)"
                 )
             } catch {
                 throw Fault(
@@ -125,7 +126,7 @@ extension TLSContent {
         } catch {
             // The library's error says no more than the message below.
         }
-        throw Fault(.certificateUnusable, "\(path) has no certificate in PEM form")
+        throw Fault(.certificateUnusable, "\(path) contains no PEM certificate")
     }
 
     private func privateKey(_ path: String) throws(Fault) -> NIOSSLPrivateKey {
@@ -136,10 +137,11 @@ extension TLSContent {
             throw Fault(
                 .certificateUnusable,
                 isEncrypted
-                    ? "the key in \(path) is locked with a password"
-                    : "\(path) has no private key in PEM form",
+                    ? "the key in \(path) is encrypted with a password"
+                    : "\(path) contains no PEM private key",
                 hint: isEncrypted
-                    ? "Unlock it with `openssl pkey -in FILE -out NEW`, and protect the file." : nil
+                    ? "Decrypt it with `openssl pkey -in FILE -out NEW`, and restrict access to the file."
+                    : nil
             )
         }
     }

@@ -154,7 +154,7 @@ public final class TLSContexts: Sendable {
             }
             guard isLogged else { return }
             logger.error(
-                "the new TLS files cannot be used, and the old certificate stays",
+                "cannot reload the TLS files; keeping the previous certificate",
                 metadata: ["error": "\(error.message)", "err_code": "\(error.code.text)"])
         }
     }
@@ -185,13 +185,13 @@ public final class TLSContexts: Sendable {
     private func warn(about content: TLSContent, _ certificates: TLSCertificates) {
         if content.isKeyShared {
             logger.warning(
-                "every user of this machine may read the private key of TLS",
+                "the TLS private key is world-readable",
                 metadata: ["key": "\(files.key)", "hint": "\(SecretMode.remedy(for: files.key))"])
         }
         for problem in certificates.problems(for: side, options, at: time(nil)) {
             if problem.kind == .verification(.expired, isOfLeaf: true) {
                 logger.warning(
-                    "the certificate for TLS has expired",
+                    "the TLS certificate has expired",
                     metadata: ["cert": "\(files.certificate)"])
             } else if case .server = side {
                 logger.warning(

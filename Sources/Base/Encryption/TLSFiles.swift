@@ -40,7 +40,7 @@ struct TLSContent: Sendable, Equatable {
     init(reading files: TLSFiles) throws(Fault) {
         guard files.certificate.isEmpty == files.key.isEmpty else {
             throw Fault(
-                .certificateUnusable, "a certificate for TLS and its key are needed together")
+                .certificateUnusable, "TLS requires both a certificate and its key")
         }
         if !files.certificate.isEmpty {
             certificate = try Self.read(files.certificate).bytes

@@ -28,17 +28,17 @@ package struct VerificationFailure: Error, Hashable {
 
     private var predicate: String {
         switch kind {
-        case .untrusted: "is not signed by an authority of tls.ca"
+        case .untrusted: "is not signed by a CA in tls.ca"
         case .expired: "has expired"
         case .notYetValid: "is not valid yet"
-        case .notForClients: "is not for clients"
-        case .notForServers: "is not for servers"
+        case .notForClients: "is not valid for client authentication"
+        case .notForServers: "is not valid for server authentication"
         case .unsupportedPSS:
             "has unsupported RSA-PSS parameters: the hash must be SHA-256, SHA-384 or SHA-512, "
                 + "and the salt as long as the hash"
         case .unsupportedAlgorithm: "is signed with an unsupported algorithm or key type"
         case .invalid(let reason): "is invalid: \(reason)"
-        case .unknownServer(let name): "is that of \(name ?? "nobody"), which is not in tls.servers"
+        case .unknownServer(let name): "identifies \(name ?? "nobody"), which is not in tls.servers"
         }
     }
 }

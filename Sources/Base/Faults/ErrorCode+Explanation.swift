@@ -31,123 +31,123 @@ extension ErrorCode {
         switch self {
         case .invalidArgument:
             (
-                "The request cannot be carried out as it was made.",
-                "A value is missing or out of range, or the present state does not allow it.",
-                "Correct what the message names."
+                "The request is invalid.",
+                "A value is missing or out of range, or the current state does not allow the request.",
+                "Correct the problem described in the message."
             )
         case .topicNotFound:
             (
-                "There is no topic of that name.",
+                "The topic does not exist.",
                 "The name is misspelt, or the topic was deleted or never created.",
                 "See `cordwood topic list`; create it with `cordwood topic create NAME`."
             )
         case .topicExists:
             (
-                "A topic of that name exists already.",
+                "The topic already exists.",
                 "It was created before, perhaps by another program.",
                 "Use it, choose another name, or delete it with `cordwood topic delete NAME`."
             )
         case .invalidTopicName:
             (
-                "The name cannot be a topic's.",
+                "The topic name is invalid.",
                 "Topic names have 1 to 249 characters of A-Z a-z 0-9 . _ - and are not . or ..",
-                "Choose a name of these characters."
+                "Use only these characters in the name."
             )
         case .invalidPartitionCount:
             (
-                "A topic has 1 to 1024 partitions.",
-                "The number asked for is outside.",
-                "Choose a number inside; one is enough for most."
+                "The partition count must be between 1 and 1024.",
+                "The requested partition count is out of range.",
+                "Choose a count in this range; one partition is enough for most topics."
             )
         case .partitionNotFound:
             (
-                "The topic has no partition of that number.",
-                "Partitions are numbered from 0 to their count less one.",
+                "The partition does not exist.",
+                "Partitions are numbered from 0 to the partition count minus one.",
                 "See `cordwood topic describe NAME`."
             )
         case .offsetOutOfRange:
             (
-                "The log does not hold that offset.",
-                "The records were removed by retention, or were not written yet.",
-                "Read from an offset in the range that the message gives, or from start or end."
+                "The offset is out of range.",
+                "The records were deleted by retention, or have not been written yet.",
+                "Read from an offset in the range given in the message, or from start or end."
             )
         case .batchTooLarge:
             (
-                "A record or batch is over the size limit.",
+                "A record or batch exceeds the size limit.",
                 "Its encoded size exceeds the topic's max.message.bytes or the server's limit.",
                 "Send smaller batches, or raise max.message.bytes of the topic."
             )
         case .invalidBatch:
             (
                 "A batch does not follow the RecordBatch v2 format, or lacks a key.",
-                "The program that encoded it has a fault, or the topic is compacted.",
-                "Correct what the message names. A compacted topic needs a key in each record."
+                "The producer encoded the batch incorrectly, or the topic is compacted.",
+                "Correct the problem described in the message. A compacted topic requires a key in each record."
             )
         case .corruptBatch:
             (
-                "A batch was damaged on its way to the server.",
-                "Its checksum does not match its bytes: bad memory, network or encoder.",
-                "Send it again. If it happens often, test the hardware between."
+                "A batch was corrupted in transit.",
+                "Its checksum does not match its contents: faulty memory, network or encoder.",
+                "Resend the batch. If the error recurs, check the hardware between client and server."
             )
         case .unsupportedCompression:
             (
-                "The batch is compressed in a way that is not served here.",
-                "The codec is not known, or its library is not installed on the server.",
-                "Use another codec, or install the library that the message names."
+                "The compression codec is not supported.",
+                "The codec is unknown, or its library is not installed on the server.",
+                "Use another codec, or install the library named in the message."
             )
         case .invalidSetting:
             (
-                "A setting's value cannot be used.",
-                "It is not of the setting's type, or outside its range.",
-                "Use a value that the message allows; see docs/reference/settings.md."
+                "The value of a setting is invalid.",
+                "The value has the wrong type or is out of range.",
+                "Use one of the valid values given in the message; see docs/reference/settings.md."
             )
         case .unknownSetting:
             (
-                "There is no setting of that name.",
+                "The setting is unknown.",
                 "It is misspelt, or belongs to another version.",
-                "Use the name that the message proposes; see docs/reference/settings.md."
+                "Use the name suggested in the message; see docs/reference/settings.md."
             )
         case .outOfOrderSequence:
             (
-                "An idempotent producer's batch does not follow the one before.",
-                "A batch between them was lost, or two programs use one producer id.",
-                "Let the client library deal with it: it gets a new producer id or fails."
+                "An idempotent producer sent an out-of-order sequence number.",
+                "An earlier batch was lost, or two producers share a producer id.",
+                "The client library handles this error: it obtains a new producer id or fails."
             )
         case .invalidProducerEpoch:
             (
-                "A newer instance of the producer has taken its place.",
-                "The producer id came with an epoch that is older than one seen before.",
+                "The producer was fenced by a newer instance.",
+                "The producer's epoch is older than the current epoch of its producer id.",
                 "Stop the old instance."
             )
         case .groupNotFound:
             (
-                "There is no consumer group of that name.",
+                "The consumer group does not exist.",
                 "The name is misspelt, or the group has neither members nor committed offsets.",
                 "See `cordwood group list`."
             )
         case .groupNotEmpty:
             (
-                "The consumer group has members, which would be disturbed.",
-                "Programs of the group are running.",
+                "The consumer group has active members.",
+                "Consumers in the group are still running.",
                 "Stop the group's consumers, wait for their session timeout, and try again."
             )
         case .invalidGroup:
             (
-                "The name cannot be a consumer group's.",
+                "The consumer group name is invalid.",
                 "It is empty, or longer than the server allows.",
                 "Choose another name."
             )
         case .memberNotFound:
             (
-                "There is no member of that name.",
-                "The name is misspelt, the member was forgotten, or its coordinate is not known yet.",
+                "The member is unknown.",
+                "The name is misspelt, the member was reaped, or its network coordinate is not known yet.",
                 "See `cordwood members list`."
             )
         case .accessDenied:
             (
                 "The access rules do not allow the request.",
-                "No rule gives the caller this right, or one takes it away.",
-                "Ask an administrator for the right that the message names."
+                "No rule grants the caller this permission, or a rule denies it.",
+                "Ask an administrator for the permission named in the message."
             )
         case .notAuthenticated:
             (
@@ -157,35 +157,35 @@ extension ErrorCode {
             )
         case .transactionNotFound:
             (
-                "There is no such transactional id, or it has another producer.",
+                "The transactional id does not exist, or belongs to another producer.",
                 "The id is misspelt or has expired after kafka.transactions.id_retention.",
                 "See `cordwood transaction list --all`. A producer has to initialize its transactions again."
             )
         case .invalidTransactionState:
             (
-                "The request does not fit the state of the transaction.",
+                "The request is invalid in the transaction's current state.",
                 "The transaction has ended, its outcome is decided, or it does not include the partition.",
-                "A producer aborts the transaction and begins another one. See `cordwood transaction describe`."
+                "Abort the transaction in the producer and begin a new one. See `cordwood transaction describe`."
             )
         case .userNotFound:
             (
-                "There is no user of that name.",
+                "The user does not exist.",
                 "The name is misspelt, or the user has no password for that mechanism.",
                 "See `cordwood user list`."
             )
         case .diskFull:
             (
                 "The disk is too full to accept records.",
-                "Free space fell under the critical mark, or a write found no room.",
-                "Make room or shorten retention; writes resume by themselves. Reads go on."
+                "Free space fell below disk.critical, or a write failed for lack of space.",
+                "Free disk space or shorten retention; writes resume automatically. Reads are not affected."
             )
         case .storageFailed:
             (
-                "The disk failed to store or return bytes, so the log stopped taking records.",
-                "A write or a sync returned an error. What was not acknowledged may be lost.",
+                "The log stopped accepting writes after a disk I/O error.",
+                "A write or a sync returned an error. Unacknowledged records may be lost.",
                 """
-                Check the device (dmesg). One of three replicas is rebuilt by itself; otherwise \
-                restart the server, which verifies the log.
+                Check the device (dmesg). One failed replica of three is rebuilt automatically; \
+                otherwise restart the server, which verifies the log.
                 """
             )
         case .dataLoss:
@@ -201,8 +201,8 @@ extension ErrorCode {
             )
         case .partitionReadOnly:
             (
-                "The partition takes no records because damage was found in it.",
-                "Acknowledged records are missing or damaged; sound ranges can be read.",
+                "The partition is read-only because it is damaged.",
+                "Acknowledged records are missing or damaged; intact ranges remain readable.",
                 """
                 Only copy of a partition: run `cordwood debug verify`, then `cordwood debug repair` \
                 to accept the loss. Replicated partition: do not repair or restore; it is \
@@ -211,15 +211,15 @@ extension ErrorCode {
             )
         case .dataDirectoryLocked:
             (
-                "Another server uses the data directory.",
-                "Two servers on one directory would destroy it.",
+                "The data directory is in use by another server.",
+                "The directory is locked, because two servers sharing it would corrupt it.",
                 "Stop the other server or choose another directory with --data-dir."
             )
         case .dataDirectoryUnusable:
             (
                 "The data directory cannot be used.",
-                "It cannot be read or written, or holds something that is not ours.",
-                "Correct what the message names: permissions, a stray file, a missing disk."
+                "It cannot be read or written, or contains unexpected files.",
+                "Correct the problem described in the message: permissions, a stray file, a missing disk."
             )
         case .unsupportedFormat:
             (
@@ -229,20 +229,20 @@ extension ErrorCode {
             )
         case .shuttingDown:
             (
-                "The server is stopping, or closes the connection.",
+                "The server is shutting down or closing the connection.",
                 "An operator stopped it, or the connection has reached limits.connection.age.",
                 "Try again in a moment."
             )
         case .overloaded:
             (
-                "The server has as much work waiting as it allows.",
-                "Records come in faster than the disk takes them, or a limit was reached.",
-                "Slow down and try again."
+                "The server is overloaded.",
+                "Records arrive faster than the disk can write them, or a limit was reached.",
+                "Reduce the request rate and try again."
             )
         case .addressInUse:
             (
-                "The address to listen on is taken.",
-                "Another program, or another Cordwood, listens there.",
+                "The listen address is already in use.",
+                "Another program or Cordwood server is listening on it.",
                 "Stop it or choose another address with --listen."
             )
         case .plaintextRefused:
@@ -253,27 +253,27 @@ extension ErrorCode {
             )
         case .internalError:
             (
-                "The server met a state that should not be.",
-                "A fault in Cordwood.",
-                "Report it with the log lines around it."
+                "An internal error occurred.",
+                "This is a bug in Cordwood.",
+                "Report it, and include the surrounding log lines."
             )
         case .notLeader:
             (
-                "The partition has another leader, or none at the moment.",
+                "This server is not the partition's leader, or no leader is available.",
                 "The leader has changed, or a majority of the replicas cannot be reached.",
                 "Try again; an idempotent producer never stores a record twice."
             )
         case .gossipNotRunning:
             (
-                "The server takes no part in gossip.",
-                "It is turned off, the server has left, or another member has its name.",
-                "See `cordwood members list`, which says why; then restart the server."
+                "Gossip is not running on the server.",
+                "Gossip is disabled, the server has left, or another member has the same name.",
+                "Run `cordwood members list` to see the reason, then restart the server."
             )
         case .joinFailed:
             (
                 "None of the addresses could be joined.",
-                "Nobody listens there, the keys differ, or the cluster is another.",
-                "Check the addresses, the gossip keys and cluster.name; the message has each reason."
+                "No member is listening, the gossip keys differ, or the address belongs to a different cluster.",
+                "Check the addresses, the gossip keys and cluster.name; the message lists each failure."
             )
         case .gossipNotEncrypted:
             (
@@ -283,62 +283,62 @@ extension ErrorCode {
             )
         case .keysDiffer:
             (
-                "Not every member did what was asked with a key.",
-                "It has other keys, cannot write its keyring, or did not answer in time.",
-                "Do it again until all have done it, and only then go on to the next step."
+                "The key operation failed on some members.",
+                "A member has different keys, cannot write its keyring, or timed out.",
+                "Repeat the operation until it succeeds on all members before you continue with the next step."
             )
         case .unknownKey:
             (
-                "The configuration has a key that does not exist.",
+                "The configuration contains an unknown key.",
                 "It is misspelt, or belongs to another version.",
-                "Use the key that the message proposes; see `cordwood config example`."
+                "Use the key suggested in the message; see `cordwood config example`."
             )
         case .invalidValue:
             (
-                "A configuration value cannot be used.",
-                "It is not of the key's type, or outside its range.",
-                "Use a value that the message allows; see `cordwood config example`."
+                "A configuration value is invalid.",
+                "The value has the wrong type or is out of range.",
+                "Use one of the valid values given in the message; see `cordwood config example`."
             )
         case .configurationUnreadable:
             (
                 "The configuration file cannot be read.",
                 "It is missing, unreadable or not YAML.",
-                "Check the path and the syntax at the line that the message names."
+                "Check the path, and the syntax at the line given in the message."
             )
         case .certificateUnusable:
             (
-                "The files for TLS cannot be used.",
-                "One is missing, unreadable or not PEM, or the key is not that of the certificate.",
-                "Correct the file that the message names; see docs/guides/security.md."
+                "The TLS files cannot be used.",
+                "A file is missing, unreadable or not in PEM format, or the key does not match the certificate.",
+                "Correct the file named in the message; see docs/guides/security.md."
             )
         case .unreachable:
             (
-                "No server answers at the address.",
-                "It is not running, or a firewall or a wrong address is between.",
-                "Start one with `cordwood dev`, or name its address with --server."
+                "The server is unreachable.",
+                "The server is not running, the address is wrong, or a firewall blocks the connection.",
+                "Start a server with `cordwood dev`, or specify its address with --server."
             )
         case .deadlineExceeded:
             (
-                "The answer did not come in time.",
-                "The server or the network is slow. The request may still have been carried out.",
+                "The request timed out.",
+                "The server or the network is slow. The request may still have taken effect.",
                 "Try again, or allow more time with --timeout."
             )
         case .cancelled:
             (
                 "The call was cancelled.",
-                "The program or the user ended it.",
-                "Nothing, if that was intended."
+                "The application or the user cancelled it.",
+                "No action is needed if the cancellation was intended."
             )
         case .closed:
             (
                 "The client, producer or consumer was used after it was closed.",
-                "It was kept beyond the scope that it belongs to.",
+                "A reference to it outlived its scope.",
                 "Use it inside its scope."
             )
         case .unexpectedAnswer:
             (
-                "The server answered something that this client does not understand.",
-                "Versions differ, or something else listens at the address.",
+                "The server sent an unexpected response.",
+                "The client and server versions differ, or another service is listening at the address.",
                 "Check the address and the versions."
             )
         case .inputUnreadable:
@@ -350,20 +350,20 @@ extension ErrorCode {
         case .outputFailed:
             (
                 "The output cannot be written.",
-                "The disk is full or the reader went away.",
-                "Check where the output goes."
+                "The disk is full, or the reader closed the pipe.",
+                "Check the output destination."
             )
         case .invalidUsage:
             (
-                "The command line cannot be understood.",
-                "A command or an option is misspelt or missing, or a value is not of its kind.",
-                "See `cordwood COMMAND --help`; it opens with examples."
+                "The command line is invalid.",
+                "A command or an option is misspelt or missing, or a value has the wrong type.",
+                "See `cordwood COMMAND --help` for usage and examples."
             )
         case .notConfirmed:
             (
-                "The command destroys something and was not confirmed.",
-                "It asks for confirmation on a terminal, and needs --yes elsewhere.",
-                "Give --yes if that is what you want."
+                "A destructive command was not confirmed.",
+                "The command prompts for confirmation on a terminal, and otherwise requires --yes.",
+                "Pass --yes to confirm."
             )
         }
     }

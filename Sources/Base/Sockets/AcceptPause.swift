@@ -54,7 +54,7 @@ public final class AcceptPause: ChannelInboundHandler {
         }
         if !isShort {
             logger.warning(
-                "connections wait: none can be accepted for now",
+                "cannot accept connections; retrying",
                 metadata: [
                     "listener": "\(context.localAddress?.description ?? "unknown")",
                     "reason": "\(String(cString: strerror(code)))",

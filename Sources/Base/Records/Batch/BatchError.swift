@@ -60,11 +60,11 @@ extension BatchError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .tooShort(let size):
-            "a batch has at least 61 bytes, this one has \(size)"
+            "a batch must have at least 61 bytes, not \(size)"
         case .tooLarge(let size, let limit):
             "the batch has \(size) bytes, the limit is \(limit)"
         case .lengthMismatch(let stated, let actual):
-            "the batch states \(stated) bytes and has \(actual)"
+            "batch length mismatch: declared \(stated) bytes, received \(actual)"
         case .unsupportedMagic(let magic):
             "format version \(magic) is not supported, only 2 is"
         case .checksumMismatch(let stated, let actual):
@@ -72,20 +72,20 @@ extension BatchError: CustomStringConvertible {
         case .nonZeroBaseOffset(let offset):
             "a producer's batch must have base offset 0, not \(offset)"
         case .recordCountMismatch(let count, let delta):
-            "the record count \(count) disagrees with the last offset delta \(delta)"
+            "the record count \(count) does not match the last offset delta \(delta)"
         case .forbiddenAttributes(let bits):
-            "the attributes \(hex(UInt32(bits))) hold bits that producers may not set"
+            "the attributes \(hex(UInt32(bits))) contain bits that producers must not set"
         case .unsupportedCodec(let codec):
-            "compression codec \(codec) does not exist"
+            "unknown compression codec \(codec)"
         case .missingLibrary(let codec, let package):
-            "compression codec \(codec) is not served here: its library is missing; install it with "
-                + "'apt-get install \(package)'"
+            "compression codec \(codec) is not available: its library is missing; install it "
+                + "with 'apt-get install \(package)'"
         case .decompression(.damaged):
-            "the compressed records cannot be opened"
+            "the records cannot be decompressed"
         case .decompression(.overLimit(let limit)):
-            "the compressed records open to more than \(limit) bytes"
+            "the decompressed records exceed \(limit) bytes"
         case .outOfMemory:
-            "there is no memory to open or to pack the records"
+            "out of memory while compressing or decompressing the records"
         case .incompleteProducerState:
             "a producer id needs an epoch and a sequence number"
         case .malformedRecord(let index, let flaw):
@@ -95,7 +95,7 @@ extension BatchError: CustomStringConvertible {
         case .trailingBytes(let count):
             "\(count) bytes follow the last record"
         case .maxTimestampMismatch(let stated, let actual):
-            "the max timestamp is stated as \(stated), the records say \(actual)"
+            "max timestamp mismatch: \(stated) in the batch header, \(actual) in the records"
         }
     }
 
