@@ -80,7 +80,7 @@ public struct FileError: Error, Sendable, Equatable, CustomStringConvertible {
             case .inputOutput: "input/output error"
             case .descriptors: "too many open files"
             case .memory: "out of memory"
-            case .replaced: "it is gone, or another one has taken its place"
+            case .replaced: "it was removed or replaced"
             case .other: "failed"
             }
         let number = code == 0 ? "" : " (errno \(code))"

@@ -105,7 +105,7 @@ public struct EntryReader: Sendable {
             let wanted = max(needed, min(max(row.bytesLeft, 0), 1 << 20) + Self.slack)
             let count = Int(min(UInt64(wanted), segment.size - position))
             guard count >= needed else {
-                throw damage(segment, at: position, "entry \(row.next) is cut short")
+                throw damage(segment, at: position, "entry \(row.next) is truncated")
             }
             let memory = EntryMemory(count: count)
             let found = try onDisk { () throws(FileError) in
@@ -113,7 +113,7 @@ public struct EntryReader: Sendable {
             }
             let step = try parse(memory, found, of: segment, at: position, into: &row)
             guard found == count || row.isFull else {
-                throw damage(segment, at: position, "entry \(row.next) is cut short")
+                throw damage(segment, at: position, "entry \(row.next) is truncated")
             }
             position += UInt64(step.consumed)
             needed = step.needed

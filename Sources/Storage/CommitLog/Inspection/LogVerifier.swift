@@ -186,6 +186,6 @@ enum LogGroup {
             }
             if let group = Checkpoint.group(bytes) { return group }
         }
-        throw .unusable(path: directory, reason: "holds no log")
+        throw .unusable(path: directory, reason: "contains no log")
     }
 }

@@ -90,7 +90,7 @@ extension Log {
             throw .damaged(
                 Damage(
                     offsets: 0..<0, path: segment.store.path, position: segment.size,
-                    reason: "entry \(index.next) is not found"))
+                    reason: "entry \(index.next) was not found"))
         }
         return Cut(
             number: number, segment: segment, position: found.position,

@@ -49,16 +49,16 @@ extension LogError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .offsetOutOfRange(let offset, let valid):
-            "offset \(offset.rawValue) is outside of \(valid.lowerBound)..<\(valid.upperBound)"
+            "offset \(offset.rawValue) is out of range \(valid.lowerBound)..<\(valid.upperBound)"
         case .damaged(let damage): "\(damage)"
         case .readOnly(let damages):
-            "the log is read-only, it is damaged: "
+            "the log is read-only because it is damaged: "
                 + damages.map(\.description).joined(separator: "; ")
         case .diskFull(let error): "the disk is full: \(error)"
         case .failed(let error): "the log has failed: \(error)"
         case .file(let error): "\(error)"
         case .unsupportedFormat(let path, let version):
-            "\(path) has format version \(version), which is newer than this program"
+            "\(path) has format version \(version), which is newer than this release supports"
         case .unusable(let path, let reason): "\(path) \(reason)"
         case .closed: "the log is closed"
         }

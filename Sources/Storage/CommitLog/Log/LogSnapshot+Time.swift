@@ -78,7 +78,7 @@ extension LogSnapshot {
                     path: segment.store.path, position: position,
                     reason: "the batch cannot be read: \(reason)"))
         }
-        guard payload.count == frame.payloadLength else { throw damage("it is cut short") }
+        guard payload.count == frame.payloadLength else { throw damage("it is truncated") }
         let result = unsafe payload.withUnsafeBytes { bytes -> Result<Value, LogError> in
             do throws(FrameHeader.Flaw) {
                 try unsafe frame.check(payload: bytes)

@@ -162,7 +162,7 @@ struct ProducerRecovery {
         throw .damaged(
             Damage(
                 offsets: 0..<0, path: segment.store.path, position: position,
-                reason: "the marker of a transaction may be damaged"))
+                reason: "a transaction marker may be damaged"))
     }
 
     /// Notes a `begin` entry, a transactional batch or a marker; returns `false` if it is damaged.

@@ -127,14 +127,14 @@ extension ProducerError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .outOfOrder(let expected, let received):
-            "sequence \(received) where \(expected) should follow"
+            "out-of-order sequence number \(received), expected \(expected)"
         case .staleEpoch(let current, let received):
-            "producer epoch \(received), and \(current) has been seen"
+            "producer epoch \(received) is older than the current epoch \(current)"
         case .notAdmitted: "the batch belongs to no open transaction"
         case .inTransaction: "the producer has an open transaction, and the batch is not part of it"
         case .earlierTransactionOpen: "an earlier transaction of the producer is still open"
         case .tooManyTransactions(let limit):
-            "\(limit) transactions are open, which is the limit of a partition"
+            "the partition has reached its limit of \(limit) open transactions"
         }
     }
 }

@@ -60,7 +60,10 @@ extension Log {
             !region.isLate || region.start + UInt64(entry.size) <= region.end
         else {
             throw .unusable(
-                path: directory, reason: "has no place for entry \(index) yet, or for this one")
+                path: directory,
+                reason:
+                    "cannot restore entry \(index): it is out of order or does not fit the damaged range"
+            )
         }
         try rewriting { () throws(FileError) in try put(entry, into: place, number) }
         regions[place].first = index.next

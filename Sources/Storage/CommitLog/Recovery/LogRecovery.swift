@@ -337,7 +337,7 @@ struct LogRecovery {
         if nextOffset < next.baseOffset {
             damage(
                 nextOffset..<next.baseOffset, store.path, scanner.position,
-                "the segment is cut short, or the one behind it is missing")
+                "the segment is truncated, or the next one is missing")
         }
         return scanner.position
     }
@@ -481,7 +481,7 @@ extension LogRecovery {
                 Damage(
                     offsets: gap.offsets, path: place.path, position: place.position,
                     reason: gap.offsets.isEmpty
-                        ? "bytes before this place are damaged"
+                        ? "data before this position is damaged"
                         : "acknowledged records are missing or damaged"))
         }
     }

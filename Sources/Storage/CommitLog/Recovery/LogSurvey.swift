@@ -98,7 +98,9 @@ extension LogSurvey {
         do throws(StoreHeader.Flaw) {
             let header = try StoreHeader(checking: bytes, group: group)
             guard header.baseOffset == base else {
-                damage(path, "the file holds the segment of \(header.baseOffset.rawValue)")
+                damage(
+                    path,
+                    "the file contains the segment with base offset \(header.baseOffset.rawValue)")
                 return
             }
             stores.append(

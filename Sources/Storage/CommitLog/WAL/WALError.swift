@@ -14,7 +14,7 @@ package enum WALError: Error, Sendable, Equatable, CustomStringConvertible {
         case .file(let error): error.description
         case .damaged(let path, let reason): "\(path) \(reason)"
         case .unsupportedFormat(let path, let version):
-            "\(path) has format version \(version), which this release does not know"
+            "\(path) has format version \(version), which this release does not support"
         }
     }
 

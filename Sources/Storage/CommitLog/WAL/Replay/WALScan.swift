@@ -49,7 +49,7 @@ struct WALScan {
             }
             let file = try folder.fileSystem.open(path, .read)
             let bytes = try read(file, size: manifest.fileSize)
-            if bytes.count < manifest.fileSize { note(path, "is cut short") }
+            if bytes.count < manifest.fileSize { note(path, "is truncated") }
             scan(bytes, of: file, nonce: entry.nonce)
         }
         if let end {
