@@ -78,7 +78,7 @@ final class AcceptedHandler: ChannelInboundHandler {
             throw .malformed("a message: \(error)")
         }
         guard message.from == UInt64(peer.server) else {
-            throw .malformed("a message in the name of server \(message.from)")
+            throw .malformed("a message that claims to be from server \(message.from)")
         }
         return message
     }
@@ -101,7 +101,7 @@ final class AcceptedHandler: ChannelInboundHandler {
             callSize + size <= PeerNetwork.payloadSizeMax
         else {
             let fault = Fault(
-                .overloaded, "\(callCount) calls of this server are being answered already")
+                .overloaded, "too many concurrent requests from this server: \(callCount)")
             return send(Answer(id: call.id, result: .failure(fault)))
         }
         callCount += 1
@@ -124,7 +124,8 @@ final class AcceptedHandler: ChannelInboundHandler {
     private func send(_ answer: Answer) {
         var answer = answer
         if answer.payload.count > PeerNetwork.payloadSizeMax {
-            let fault = Fault(.internalError, "an answer of \(answer.payload.count) bytes")
+            let fault = Fault(
+                .internalError, "the response is too large: \(answer.payload.count) bytes")
             answer.result = .failure(fault)
         }
         send(.frame(.answer, answer.head, answer.payload))
@@ -154,7 +155,7 @@ final class AcceptedHandler: ChannelInboundHandler {
         guard let context, let peer else { return }
         self.peer = nil
         network.refusals.note(
-            "closed the connection of another server", server: "\(peer.title) at \(address)",
+            "closed an inbound peer connection", server: "\(peer.title) at \(address)",
             reason: reason)
         context.close(promise: nil)
     }

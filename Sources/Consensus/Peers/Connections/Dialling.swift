@@ -36,7 +36,9 @@ extension NetworkContext {
         then handler: any ChannelInboundHandler
     ) throws {
         // A closed channel would accept the handlers and never tell them.
-        guard channel.isActive else { throw ConnectionFlaw("the other server closed it at once") }
+        guard channel.isActive else {
+            throw ConnectionFlaw("the peer closed the connection immediately")
+        }
         let certificate = isPlain ? nil : try tls?.dial(channel)
         let frames = FrameHandler(
             handshake, isDialler: true, address: address, certificate: certificate, network: self)
@@ -49,6 +51,6 @@ extension Error {
     var connectionFailure: String {
         guard let error = self as? NIOConnectionError else { return "\(self)" }
         let cause = error.connectionErrors.last?.error ?? error.dnsAError ?? error.dnsAAAAError
-        return cause.map { "\($0)" } ?? "\(error.host) has no address"
+        return cause.map { "\($0)" } ?? "cannot resolve \(error.host)"
     }
 }

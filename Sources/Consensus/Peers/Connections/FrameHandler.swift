@@ -122,7 +122,7 @@ final class FrameHandler: ChannelInboundHandler {
         if certificate?.isMissing == true { return fail("it resumed a TLS session") }
         // Otherwise any server could speak for any other.
         if let node = certificate?.node, !node.utf8.elementsEqual(peer.name.utf8) {
-            return fail("its certificate is that of \(node)")
+            return fail("its certificate identifies \(node)")
         }
         deadline?.cancel()
         reader.payloadSizeMax = Frame.payloadSizeMax
@@ -163,7 +163,7 @@ final class FrameHandler: ChannelInboundHandler {
         guard let context, !isClosing else { return }
         isClosing = true
         network.refusals.note(
-            refusal.isReceived ? "another server refuses this one" : "refused another server",
+            refusal.isReceived ? "connection rejected by peer" : "rejected a peer connection",
             server: name, reason: refusal.reason)
         context.fireErrorCaught(ConnectionFlaw("refused: \(refusal.reason)"))
         if refusal.isFinal { network.delegate.dismissed(refusal.reason) }
@@ -204,7 +204,7 @@ final class FrameHandler: ChannelInboundHandler {
         guard let context, !isClosing else { return }
         isClosing = true
         network.refusals.note(
-            "closed the connection to another server", server: name, reason: reason, level: level)
+            "closed a peer connection", server: name, reason: reason, level: level)
         context.fireErrorCaught(ConnectionFlaw(reason))
         context.close(promise: nil)
     }

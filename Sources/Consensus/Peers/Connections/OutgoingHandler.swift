@@ -17,7 +17,7 @@ final class OutgoingHandler: ChannelInboundHandler {
     private var calls: [UInt64: OutgoingCall] = [:]
     private var lastCall: UInt64 = 0
     private var isOpen = false
-    private var reason = "the other server closed it"
+    private var reason = "connection closed by peer"
     private var context: ChannelHandlerContext?
 
     init(lane: OutgoingLane) { self.lane = lane }
@@ -99,7 +99,7 @@ final class OutgoingHandler: ChannelInboundHandler {
     func channelInactive(context: ChannelHandlerContext) {
         isOpen = false
         for call in calls.values {
-            call.fail(.unreachable, "the connection closed before the answer: \(reason)")
+            call.fail(.unreachable, "the connection closed before the response arrived: \(reason)")
         }
         calls = [:]
         lane.closed(because: reason)

@@ -70,7 +70,7 @@ final class OutgoingLane: Sendable {
         case (.closed, .call(let call)):
             call.fail(.unreachable, "server \(address.server) is not connected")
         case (.full, .call(let call)):
-            call.fail(.overloaded, "too many messages wait for server \(address.server)")
+            call.fail(.overloaded, "the send queue for server \(address.server) is full")
         // The other server has missed a change of state, so it must be told everything again.
         case (.full, _): loop.execute { self.state.value.channel?.close(promise: nil) }
         case (.closed, _): break
@@ -123,7 +123,7 @@ final class OutgoingLane: Sendable {
                 case .success(let channel): self.begin(on: channel)
                 case .failure(let error):
                     self.network.refusals.note(
-                        "cannot connect to another server", server: self.place,
+                        "cannot connect to peer", server: self.place,
                         reason: error.connectionFailure, level: .info)
                     self.closed(because: error.connectionFailure)
                 }

@@ -84,7 +84,7 @@ final class SilenceWatch: ChannelDuplexHandler {
         taken = written - waiting
         wasBlocked = waiting > 0
         if context.eventLoop.now - lastSign > limit {
-            context.fireErrorCaught(ConnectionFlaw("no sign of life"))
+            context.fireErrorCaught(ConnectionFlaw("keepalive timed out"))
             context.close(promise: nil)
         } else if asks, !wasBlocked {
             let ping = ByteBuffer.frame(.ping)

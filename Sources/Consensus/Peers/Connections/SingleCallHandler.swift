@@ -15,7 +15,7 @@ final class SingleCallHandler: ChannelInboundHandler {
     private let address: String
     private let repeatPlain: (() -> Void)?
     private var hasOpened = false
-    private var reason = "the other server closed the connection"
+    private var reason = "connection closed by peer"
 
     /// - Parameter repeatPlain: Makes the call without TLS, if the other server may have none.
     init(_ call: OutgoingCall, address: String, repeatPlain: (() -> Void)?) {
@@ -57,7 +57,7 @@ final class SingleCallHandler: ChannelInboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         if !hasOpened, let repeatPlain { return repeatPlain() }
-        call.fail(.unreachable, "no answer from \(address): \(reason)")
+        call.fail(.unreachable, "no response from \(address): \(reason)")
     }
 }
 

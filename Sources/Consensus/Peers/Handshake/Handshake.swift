@@ -152,8 +152,8 @@ struct Handshake {
         guard versions.0.overlaps(versions.1) else {
             throw Refusal(
                 reason: """
-                    \(other.identity.title) speaks versions \(Self.text(versions.1)) of the \
-                    protocol, and \(own.identity.title) \(Self.text(versions.0))
+                    \(other.identity.title) supports protocol versions \(Self.text(versions.1)), \
+                    but \(own.identity.title) supports \(Self.text(versions.0))
                     """)
         }
         guard role == .listener else {
@@ -172,7 +172,7 @@ struct Handshake {
         guard keys.accept(proof, of: [otherRole.rawValue] + hellos) else {
             throw Refusal(
                 reason: proof.codes.isEmpty
-                    ? "\(other.identity.title) has no key, and \(own.identity.title) asks for one"
+                    ? "\(other.identity.title) has no key, but \(own.identity.title) requires one"
                     : "\(other.identity.title) and \(own.identity.title) have no key in common")
         }
         if let reason = flaw(of: other) ?? judge(other.identity) { throw Refusal(reason: reason) }
@@ -198,7 +198,7 @@ struct Handshake {
                 """
         }
         if one.store == two.store, one.start.mark != two.start.mark {
-            return "\(two.title) and \(one.title) run on copies of the same store"
+            return "\(two.title) and \(one.title) run on copies of the same data directory"
         }
         return own.mismatch(with: two) ?? other.mismatch(with: one)
     }
@@ -216,7 +216,7 @@ extension Hello {
         }
         guard expectedStore == 0 || expectedStore == other.store else {
             return """
-                \(identity.title) expects the store \(PeerIdentity.text(expectedStore)), and \
+                \(identity.title) expects store id \(PeerIdentity.text(expectedStore)), but \
                 \(other.title) has \(PeerIdentity.text(other.store))
                 """
         }

@@ -87,7 +87,7 @@ public final class PeerNetwork: Sendable {
         guard !isClosed else {
             // Fails only if the channel is closed already.
             try? await channel.close().get()
-            throw Fault(.shuttingDown, "the connections between servers are closed")
+            throw Fault(.shuttingDown, "peer connections are closed")
         }
         return channel.localAddress?.port ?? settings.port
     }
@@ -134,8 +134,9 @@ public final class PeerNetwork: Sendable {
         switch (error as? IOError)?.errnoCode {
         case EADDRINUSE:
             Fault(
-                .addressInUse, "\(address) is taken by another program",
-                hint: "Stop it, or choose another address with --peers; port 0 takes a free one.")
+                .addressInUse, "\(address) is already in use",
+                hint: "Stop the program that uses it, or choose another address with --peers; port "
+                    + "0 selects a free port.")
         case EADDRNOTAVAIL, EACCES:
             Fault(.invalidValue, "cannot listen on \(address): \(error)")
         case nil where error is SocketAddressError:
@@ -273,16 +274,16 @@ public final class PeerNetwork: Sendable {
         _ target: PeerTarget, kind: UInt16, payload: [UInt8], timeout: Duration
     ) async throws(Fault) -> [UInt8] {
         guard payload.count <= Self.payloadSizeMax else {
-            throw Fault(.invalidArgument, "a call of \(payload.count) bytes to another server")
+            throw Fault(.invalidArgument, "the peer request is too large: \(payload.count) bytes")
         }
         guard !state.withLock({ $0.isClosed }) else {
-            throw Fault(.shuttingDown, "the connections between servers are closed")
+            throw Fault(.shuttingDown, "peer connections are closed")
         }
         let call = OutgoingCall(kind: kind, payload: payload)
         switch target {
         case .server(let server):
             guard let link = link(to: server) else {
-                throw Fault(.unreachable, "there is no connection to server \(server)")
+                throw Fault(.unreachable, "not connected to server \(server)")
             }
             return try await link.small.answer(to: call, within: timeout)
         case .address(let host, let port):

@@ -52,13 +52,13 @@ final class OutgoingCall: Sendable {
     /// - Parameter limit: The time after which the call fails, counted by `loop`.
     func answer(within limit: Duration, on loop: any EventLoop) async throws(Fault) -> [UInt8] {
         let timer = loop.scheduleTask(in: TimeAmount(limit)) {
-            self.fail(.deadlineExceeded, "no answer from the other server within \(limit)")
+            self.fail(.deadlineExceeded, "the peer request timed out after \(limit)")
         }
         defer { timer.cancel() }
         let outcome = await withTaskCancellationHandler {
             await withUnsafeContinuation { resume($0) }
         } onCancel: {
-            fail(.cancelled, "the call to another server was cancelled")
+            fail(.cancelled, "the peer request was cancelled")
         }
         return try outcome.get()
     }

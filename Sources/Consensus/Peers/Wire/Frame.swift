@@ -67,13 +67,13 @@ enum FrameFlaw: Error, Equatable, CustomStringConvertible {
     var description: String {
         switch self {
         // The first bytes of other protocols: a TLS record, "GET " and "POST".
-        case .length(0x1603_0000...0x1603_04ff, _): "a TLS handshake came to a port without TLS"
-        case .length(0x4745_5420, _), .length(0x504f_5354, _): "an HTTP request came"
-        case .length(let length, let max): "a frame of \(length) bytes; at most \(max) are allowed"
-        case .unknownKind(let kind): "a frame of the unknown kind \(kind)"
-        case .checksum: "a frame with a wrong checksum"
+        case .length(0x1603_0000...0x1603_04ff, _): "received a TLS handshake on a plaintext port"
+        case .length(0x4745_5420, _), .length(0x504f_5354, _): "received an HTTP request"
+        case .length(let length, let max): "frame size \(length) exceeds the limit of \(max) bytes"
+        case .unknownKind(let kind): "unknown frame kind \(kind)"
+        case .checksum: "frame checksum mismatch"
         case .malformed(let content): "malformed content: \(content)"
-        case .unexpected(let kind): "an unexpected frame: \(kind)"
+        case .unexpected(let kind): "unexpected frame: \(kind)"
         }
     }
 }

@@ -16,9 +16,9 @@ extension HardStateError: CustomStringConvertible {
         switch self {
         case .file(let error): "\(error)"
         case .promiseLost(let path, let record):
-            "\(path) is damaged at record \(record): votes may be forgotten that others rely on"
+            "\(path) is damaged at record \(record): votes that other servers rely on may be lost"
         case .unsupportedFormat(let path, let version):
-            "\(path) has format version \(version), which is newer than this program"
+            "\(path) has format version \(version), which is newer than this release supports"
         }
     }
 }

@@ -153,6 +153,6 @@ struct MessageReader {
 
     /// Throws if unread bytes remain.
     func finish() throws(PeerMessageError) {
-        guard remaining == 0 else { throw .malformed("\(remaining) bytes too many") }
+        guard remaining == 0 else { throw .malformed("\(remaining) trailing bytes") }
     }
 }

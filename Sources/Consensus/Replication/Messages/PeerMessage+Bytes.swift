@@ -288,7 +288,7 @@ extension PeerMessage {
             else { throw .malformed("a snapshot") }
         case .repairRequest(let request):
             guard request.first > .zero, request.first <= request.last else {
-                throw .malformed("what to repair")
+                throw .malformed("the repair range")
             }
         default: break
         }
@@ -300,7 +300,7 @@ extension PeerMessage {
     ) throws(PeerMessageError) {
         var term = max(previous, Term(1))
         for info in infos {
-            guard info.term >= term else { throw .malformed("terms that fall") }
+            guard info.term >= term else { throw .malformed("decreasing terms") }
             term = info.term
         }
         guard infos.isEmpty || term <= message.term else {
@@ -310,7 +310,7 @@ extension PeerMessage {
         for entry in entries {
             guard entry.baseOffset == offset, entry.recordCount >= 0,
                 offset.rawValue <= Int64(Self.indexMax), entry.recordCount <= Int(Int32.max)
-            else { throw .malformed("offsets that do not follow") }
+            else { throw .malformed("non-consecutive offsets") }
             offset = entry.endOffset
         }
     }

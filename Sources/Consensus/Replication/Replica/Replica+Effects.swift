@@ -74,7 +74,8 @@ extension Replica {
             let error: LogError =
                 reason == .membersWereUnreadable
                 ? .failed(FileError(.read, log.directory, code: 0, reason: .inputOutput))
-                : .unusable(path: log.directory, reason: "contradicts another replica: \(reason)")
+                : .unusable(
+                    path: log.directory, reason: "conflicts with another replica: \(reason)")
             fail(error, into: &outputs)
         }
     }
@@ -96,8 +97,8 @@ extension Replica {
             if let first = entries.first, first.baseOffset != log.nextOffset {
                 throw .unusable(
                     path: log.directory,
-                    reason: "goes on at offset \(log.nextOffset), and its leader's at "
-                        + "\(first.baseOffset): they are not the same log")
+                    reason: "continues at offset \(log.nextOffset), but the leader's log at "
+                        + "\(first.baseOffset): the logs have diverged")
             }
             try log.append(replicated: entries[...], now: now)
             if request.skippedOfMessage == nil {
@@ -157,8 +158,8 @@ extension Replica {
             guard offset >= log.highWatermark else {
                 throw .unusable(
                     path: log.directory,
-                    reason: "has committed up to offset \(log.highWatermark), and its leader's "
-                        + "begins at \(offset): they are not the same log")
+                    reason: "has committed up to offset \(log.highWatermark), but the leader's log "
+                        + "starts at \(offset): the logs have diverged")
             }
             try log.reset(
                 after: snapshot.lastIndex, term: snapshot.lastTerm, offset: offset,

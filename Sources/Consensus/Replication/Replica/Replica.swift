@@ -171,7 +171,7 @@ public final class Replica {
             guard let configuration = Configuration(encoded: entry.payload[...]) else {
                 throw .unusable(
                     path: log.directory,
-                    reason: "names members that cannot be, in entry \(entry.index)")
+                    reason: "has an invalid Raft configuration in entry \(entry.index)")
             }
             start.configurations.append(
                 RaftStart.IndexedConfiguration(index: entry.index, configuration: configuration))
