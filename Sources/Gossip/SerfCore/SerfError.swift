@@ -52,14 +52,15 @@ extension SerfError: CustomStringConvertible {
         switch self {
         case .notRunning(.new): "the node has not started"
         case .notRunning(.leaving): "the node is leaving"
-        case .notRunning: "the node has ended"
-        case .invalidName(let size): "a node name has 1 to 255 bytes, not \(size)"
-        case .tagsTooLarge(let size, let limit): Self.tooLarge("the tags take", size, limit)
-        case .eventTooLarge(let size, let limit): Self.tooLarge("the event takes", size, limit)
-        case .queryTooLarge(let size, let limit): Self.tooLarge("the query takes", size, limit)
+        case .notRunning: "the node has stopped"
+        case .invalidName(let size): "a node name must have 1 to 255 bytes, not \(size)"
+        case .tagsTooLarge(let size, let limit):
+            Self.tooLarge("the size of the tags is", size, limit)
+        case .eventTooLarge(let size, let limit): Self.tooLarge("the event size is", size, limit)
+        case .queryTooLarge(let size, let limit): Self.tooLarge("the query size is", size, limit)
         case .responseTooLarge(let size, let limit):
-            Self.tooLarge("the answer takes", size, limit)
-        case .reservedName(let name): "'\(name)' begins with _serf_, which Serf keeps for itself"
+            Self.tooLarge("the response size is", size, limit)
+        case .reservedName(let name): "'\(name)' begins with the reserved prefix _serf_"
         case .joinFailed(let failures):
             // Sorted, so that repeated failures have the same description: they end in any order.
             failures.isEmpty
@@ -67,23 +68,23 @@ extension SerfError: CustomStringConvertible {
                 : "no address could be joined: "
                     + failures.map { "\($0.endpoint): \($0.reason)" }.sorted()
                     .joined(separator: "; ")
-        case .tooMany(let limit): "more than \(limit) at a time"
+        case .tooMany(let limit): "more than \(limit) concurrent operations"
         case .unknownMember(let name): "no member is named '\(name)'"
         case .ownName: "a node cannot force itself to leave"
-        case .queryOver: "the query is over"
-        case .alreadyAnswered: "the query was answered before"
-        case .broadcastTimedOut: "the other members could not be told in time"
+        case .queryOver: "the query has expired"
+        case .alreadyAnswered: "the query was already answered"
+        case .broadcastTimedOut: "timed out notifying the other members"
         case .noKeyring: "there is no keyring: messages are not encrypted"
-        case .keySize(let size): "a key has 16, 24 or 32 bytes, not \(size)"
-        case .keyCount(let limit): "a keyring holds 1 to \(limit) keys"
+        case .keySize(let size): "a key must have 16, 24 or 32 bytes, not \(size)"
+        case .keyCount(let limit): "a keyring must contain 1 to \(limit) keys"
         case .keyNotInstalled: "the key is not in the keyring"
         case .keyIsPrimary: "the primary key cannot be removed"
         case .stopped(.left): "the node has left"
-        case .stopped(.nameConflict): "the node has stopped: another has its name"
+        case .stopped(.nameConflict): "the node has stopped because of a name conflict"
         }
     }
 
     private static func tooLarge(_ what: String, _ size: Int, _ limit: Int) -> String {
-        "\(what) \(size) bytes; at most \(limit)"
+        "\(what) \(size) bytes; the limit is \(limit)"
     }
 }

@@ -103,7 +103,7 @@ extension Memberlist {
             help(ping, from: source, delegate: &delegate, into: &effects)
         case .pushPull, .error:
             counters.unreadable += 1
-            let error = WireError.malformed("a message of streams in a packet")
+            let error = WireError.malformed("a stream message in a packet")
             effects.append(.observe(.malformed(from: source, error)))
         }
     }
@@ -136,7 +136,7 @@ extension Memberlist {
             effects.append(.close(stream))
             delegate.received(userMessage: bytes, at: self.now, into: &effects)
         default:
-            let error = WireError.malformed("not a request of a stream")
+            let error = WireError.malformed("not a stream request")
             effects.append(.observe(.malformed(from: source, error)))
             effects.append(.close(stream))
         }

@@ -51,10 +51,10 @@ extension StreamFailure: CustomStringConvertible {
     public var description: String {
         switch self {
         case .unreachable(let reason): "it cannot be reached: \(reason)"
-        case .timedOut: "it did not answer in time"
-        case .closed: "it closed the connection without an answer"
+        case .timedOut: "it did not respond in time"
+        case .closed: "it closed the connection without responding"
         case .refused(let reason): reason
-        case .malformed(let error): "its answer cannot be read: \(error)"
+        case .malformed(let error): "its response cannot be decoded: \(error)"
         }
     }
 }
@@ -91,7 +91,7 @@ extension JoinFailure.Reason: CustomStringConvertible {
         switch self {
         case .stream(let failure): "\(failure)"
         case .refused(let reason): reason
-        case .unexpectedAnswer: "its answer is of another kind"
+        case .unexpectedAnswer: "its response has an unexpected type"
         case .tooManyExchanges: "too many exchanges with members are in progress"
         }
     }

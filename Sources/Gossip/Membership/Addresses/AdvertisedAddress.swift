@@ -18,8 +18,8 @@ enum AdvertisedAddress {
             guard !advertised.address.isUnspecified else {
                 throw MembershipError(
                     .unreachableAddress,
-                    "\(advertised) cannot be advertised: nobody can dial it; advertise the address"
-                        + " that other members reach this machine at")
+                    "\(advertised) cannot be advertised: it is not routable; advertise an "
+                        + "address that other members can reach")
             }
             return advertised
         }
@@ -42,8 +42,8 @@ enum AdvertisedAddress {
         guard advertised.address.isLoopback, !isLoopback else { return }
         throw MembershipError(
             .unreachableAddress,
-            "members such as \(seed) cannot reach this node at \(advertised); bind it to an address of"
-                + " the network, or advertise one")
+            "members such as \(seed) cannot reach this node at \(advertised); bind to or "
+                + "advertise a routable address")
     }
 
     /// The addresses of this machine's interfaces, in the system's order.

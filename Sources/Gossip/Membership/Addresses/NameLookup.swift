@@ -21,7 +21,7 @@ package enum NameLookup {
         let status = getaddrinfo(host, nil, &hints, &list)
         guard status == 0 else {
             let reason = String(cString: gai_strerror(status))
-            throw MembershipError(.unknownHost, "the name \(host) has no address: \(reason)")
+            throw MembershipError(.unknownHost, "cannot resolve \(host): \(reason)")
         }
         defer { freeaddrinfo(list) }
         var addresses: [IPAddress] = []

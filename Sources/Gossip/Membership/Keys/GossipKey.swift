@@ -13,7 +13,7 @@ public struct GossipKey: Sendable, Hashable {
     public init(bytes: [UInt8]) throws(MembershipError) {
         guard [16, 24, 32].contains(bytes.count) else {
             throw MembershipError(
-                .invalidKey, "a key has 16, 24 or 32 bytes; this one has \(bytes.count)")
+                .invalidKey, "a key must have 16, 24 or 32 bytes, not \(bytes.count)")
         }
         self.bytes = bytes
     }
@@ -23,8 +23,8 @@ public struct GossipKey: Sendable, Hashable {
         guard let bytes = Base64.decode(base64) else {
             throw MembershipError(
                 .invalidKey,
-                "a key of \(base64.utf8.count) characters is no base64; make one with 'openssl rand"
-                    + " -base64 32'")
+                "the key (\(base64.utf8.count) characters) is not valid base64; generate one "
+                    + "with 'openssl rand -base64 32'")
         }
         try self.init(bytes: bytes)
     }

@@ -20,13 +20,15 @@ struct KeyringFile: Sendable {
         try checkOwner(descriptor)
         let bytes = try content(descriptor)
         let texts = try array(of: bytes)
-        guard !texts.isEmpty else { throw refusal("holds no key") }
+        guard !texts.isEmpty else { throw refusal("contains no key") }
         var keys: [GossipKey] = []
         for (index, text) in texts.enumerated() {
             do {
                 keys.append(try GossipKey(base64: text))
             } catch {
-                throw refusal("has no key of 16, 24 or 32 bytes in base64 at place \(index + 1)")
+                throw refusal(
+                    "has an invalid key at position \(index + 1): expected 16, 24 or 32 bytes in base64"
+                )
             }
         }
         return keys
@@ -52,11 +54,11 @@ struct KeyringFile: Sendable {
     private func checkOwner(_ descriptor: CInt) throws(MembershipError) {
         var status = stat()
         guard fstat(descriptor, &status) == 0 else { throw failure("cannot be inspected") }
-        guard status.st_mode & S_IFMT == S_IFREG else { throw refusal("is no regular file") }
+        guard status.st_mode & S_IFMT == S_IFREG else { throw refusal("is not a regular file") }
         // Group access is allowed: Kubernetes adds it to every file of a volume with `fsGroup`.
         guard status.st_mode & 0o007 == 0 else {
             let mode = String(status.st_mode & 0o777, radix: 8)
-            throw refusal("may be used by others (mode 0\(mode)); run 'chmod 600' on it")
+            throw refusal("is accessible to other users (mode 0\(mode)); run 'chmod 600' on it")
         }
     }
 
@@ -70,7 +72,7 @@ struct KeyringFile: Sendable {
             if count == 0 { return bytes }
             bytes += chunk[..<count]
             guard bytes.count <= Self.sizeMax else {
-                throw refusal("is over \(Self.sizeMax) bytes")
+                throw refusal("exceeds \(Self.sizeMax) bytes")
             }
         }
     }
@@ -109,7 +111,7 @@ struct KeyringFile: Sendable {
             place += 1
             return true
         }
-        let malformed = refusal("is no JSON array of texts in base64")
+        let malformed = refusal("is not a JSON array of base64 strings")
         guard take("[") else { throw malformed }
         var texts: [String] = []
         if !take("]") {

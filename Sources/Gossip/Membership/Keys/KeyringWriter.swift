@@ -25,7 +25,7 @@ final class KeyringWriter {
     /// - Parameter done: Called later on the event loop, with the error if the write failed.
     func write(_ keys: [GossipKey], done: @escaping (MembershipError?) -> Void) {
         guard waiting.count < Self.waitingMax else {
-            let error = MembershipError(.keyringFile, "the keys change faster than the disk writes")
+            let error = MembershipError(.keyringFile, "too many keyring writes are pending")
             return eventLoop.assumeIsolated().execute { done(error) }
         }
         waiting.append((keys, done))

@@ -39,7 +39,7 @@ extension NodeLoop {
                 guard !endpoints.isEmpty else {
                     let names = seeds.map(\.host).joined(separator: ", ")
                     throw MembershipError(
-                        .unknownHost, "there is no address to join, but our own, at \(names)")
+                        .unknownHost, "no address to join at \(names) other than this node's own")
                 }
                 self.command(
                     .join(endpoints, replayEvents: replayEvents), waiter: CommandWaiter(end: end))

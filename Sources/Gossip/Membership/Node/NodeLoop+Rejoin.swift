@@ -102,7 +102,7 @@ extension NodeLoop {
             let endpoints = rejoin.round(
                 of: try self.endpoints(of: seeds), countMax: settings.serf.swim.exchangesMax)
             guard !endpoints.isEmpty else {
-                return roundEnded("the seeds are this node itself, or names without an address")
+                return roundEnded("the seeds refer to this node or cannot be resolved")
             }
             command(
                 .join(endpoints, replayEvents: false),
@@ -151,7 +151,7 @@ extension NodeLoop {
         if rejoin.roundCount > 1, reason != rejoin.loggedReason {
             rejoin.loggedReason = reason
             log.logger.notice(
-                "no seed has answered, and the node goes on asking",
+                "no seed has responded; retrying",
                 metadata: ["seeds": "\(settings.seeds)", "reason": "\(reason)"])
         }
         rejoin.scheduled = eventLoop.assumeIsolated().scheduleTask(in: TimeAmount(pause)) {

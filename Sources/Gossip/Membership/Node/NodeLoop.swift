@@ -231,8 +231,8 @@ final class NodeLoop {
             close(
                 MembershipError(
                     .nameConflict,
-                    "another node is named \(settings.name), and only \(agreeing) of \(answers)"
-                        + " members know this one; give each node a name of its own"))
+                    "another node is named \(settings.name), and only \(agreeing) of \(answers) "
+                        + "members recognize this one; give each node a unique name"))
         }
     }
 
@@ -314,7 +314,7 @@ final class NodeLoop {
         counts.streamsDialled += 1
         metrics.streamsOut.increment()
         guard let address = peer.socketAddress?.inZone(sockets.zone) else {
-            return receive(.streamFailed(id, .unreachable("\(peer) cannot be dialled")))
+            return receive(.streamFailed(id, .unreachable("cannot connect to \(peer)")))
         }
         guard !filters(.outgoing, peer, request, isStream: true) else {
             return receive(.streamFailed(id, .unreachable("a test wanted it so")))

@@ -170,7 +170,7 @@ public final class SerfNode: Sendable, Service {
                 try await promise.futureResult.get()
             } onCancel: {
                 // If the node has started, the promise is already complete and this does nothing.
-                promise.fail(MembershipError(.closed, "the caller did not wait for the start"))
+                promise.fail(MembershipError(.closed, "startup was cancelled"))
             }
         } catch {
             throw error as? MembershipError
@@ -351,7 +351,7 @@ public final class SerfNode: Sendable, Service {
             }.get()
         } catch {
             throw error as? MembershipError
-                ?? MembershipError(.closed, "the process's I/O threads are gone", cause: error)
+                ?? MembershipError(.closed, "the I/O threads have shut down", cause: error)
         }
     }
 }

@@ -56,7 +56,8 @@ struct HostAndPort: Hashable, Sendable {
 
     private static func unreadable(_ text: String) -> MembershipError {
         MembershipError(
-            .invalidSettings, "'\(text)' is no host, host:port or [address]:port")
+            .invalidSettings,
+            "invalid address '\(text)': expected host, host:port or [address]:port")
     }
 }
 

@@ -61,43 +61,46 @@ public struct SerfNodeSettings: Sendable {
     func validate() throws(MembershipError) {
         func refuse(_ text: String) -> MembershipError { MembershipError(.invalidSettings, text) }
         guard !name.isEmpty, name.utf8.count <= 128 else {
-            throw refuse("the node's name has \(name.utf8.count) bytes; set one of 1 to 128")
+            throw refuse("the node name must have 1 to 128 bytes, not \(name.utf8.count)")
         }
         guard label.utf8.count <= 255 else {
             throw refuse("the label has \(label.utf8.count) bytes; at most 255 are allowed")
         }
         guard rejoinPauseMin > .zero, rejoinPauseMin <= rejoinPauseMax else {
-            throw refuse("the pauses between rounds of joining must be positive and in order")
+            throw refuse("the join retry intervals must be positive and in ascending order")
         }
-        guard eventsMax > 0 else { throw refuse("at least one event must be kept") }
+        guard eventsMax > 0 else { throw refuse("the event buffer must hold at least one event") }
         try validateProtocol(serf.swim)
     }
 
     /// Checks the preconditions of the core.
     private func validateProtocol(_ swim: SwimSettings) throws(MembershipError) {
         let demands = [
-            (swim.probeInterval > .zero && swim.gossipInterval > .zero, "intervals are positive"),
+            (
+                swim.probeInterval > .zero && swim.gossipInterval > .zero,
+                "intervals must be positive"
+            ),
             (
                 swim.probeTimeout > .zero && swim.probeTimeout < swim.probeInterval,
-                "a probe's timeout is shorter than the interval"
+                "the probe timeout must be positive and shorter than the probe interval"
             ),
-            (swim.streamTimeout > .zero, "streams have a timeout"),
+            (swim.streamTimeout > .zero, "the stream timeout must be positive"),
             (
                 swim.suspicionMult >= 2 && swim.suspicionMaxTimeoutMult >= 1
                     && swim.awarenessMax >= 1 && swim.retransmitMult >= 1,
-                "multipliers are at least 1, that of suspicions at least 2"
+                "multipliers must be at least 1, and the suspicion multiplier at least 2"
             ),
-            (swim.indirectChecks >= 0 && swim.gossipNodes >= 0, "numbers are not negative"),
+            (swim.indirectChecks >= 0 && swim.gossipNodes >= 0, "counts must not be negative"),
             (
                 swim.queueMax >= 1 && swim.nodesMax >= 2 && swim.relaysMax >= 0
                     && swim.exchangesMax >= 1,
-                "there is room for messages, nodes and exchanges"
+                "a limit on messages, nodes or exchanges is too low"
             ),
-            (512...65_507 ~= swim.packetBytesMax, "packets have 512 to 65,507 bytes"),
+            (512...65_507 ~= swim.packetBytesMax, "the packet size must be 512 to 65,507 bytes"),
         ]
         for (isMet, demand) in demands where !isMet {
             throw MembershipError(
-                .invalidSettings, "the protocol's settings cannot work: \(demand)")
+                .invalidSettings, "invalid protocol settings: \(demand)")
         }
     }
 }

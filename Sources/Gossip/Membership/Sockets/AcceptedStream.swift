@@ -163,9 +163,9 @@ extension PacketSeal.Refusal {
     fileprivate var text: String? {
         switch self {
         case .wrongLabel: nil
-        case .notEncrypted: "this node takes encrypted streams only, and the stream is plain"
-        case .encrypted: "the stream is encrypted, and this node has no keys"
-        case .undecryptable: "no key of this node opens the stream"
+        case .notEncrypted: "the stream is not encrypted, but this node requires encryption"
+        case .encrypted: "the stream is encrypted, but this node has no keys"
+        case .undecryptable: "no installed key can decrypt the stream"
         }
     }
 }

@@ -36,7 +36,8 @@ struct BoundSockets {
             let ip = Endpoint(wanted)?.address
         else {
             throw MembershipError(
-                .invalidSettings, "'\(host)' is no address to bind to; names are not looked up here"
+                .invalidSettings,
+                "invalid bind address '\(host)': expected an IP address, not a host name"
             )
         }
         var attempt = 1
@@ -47,7 +48,8 @@ struct BoundSockets {
                 initializer: initializer)
             do throws(MembershipError) {
                 guard let address = listener.localAddress, let endpoint = Endpoint(address) else {
-                    throw MembershipError(.bindFailed, "\(host) has no address once bound")
+                    throw MembershipError(
+                        .bindFailed, "cannot determine the bound address of \(host)")
                 }
                 // Pass the original address: an unspecified IPv6 address must stay one.
                 let packets = try PacketSocket.bind(

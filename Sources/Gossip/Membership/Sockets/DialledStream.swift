@@ -107,10 +107,10 @@ final class DialledStream: ChannelInboundHandler {
     /// Describes a refused answer; a peer without this node's keys may answer in plaintext.
     private func explanation(of refusal: PacketSeal.Refusal) -> String {
         switch refusal {
-        case .wrongLabel: "the answer has a label"
-        case .notEncrypted: "the answer is not encrypted, and this node has keys"
-        case .encrypted: "the answer is encrypted, and this node has no keys"
-        case .undecryptable: "no key of this node opens the answer"
+        case .wrongLabel: "the response has an unexpected label"
+        case .notEncrypted: "the response is not encrypted, but this node requires encryption"
+        case .encrypted: "the response is encrypted, but this node has no keys"
+        case .undecryptable: "no installed key can decrypt the response"
         }
     }
 

@@ -45,7 +45,7 @@ final class PacketSocket {
         let family = address.protocol == .inet6 ? AF_INET6 : AF_INET
         let kind = CInt(SOCK_DGRAM.rawValue) | CInt(SOCK_CLOEXEC.rawValue)
         let descriptor = socket(family, kind, 0)
-        guard descriptor >= 0 else { throw failure("no UDP socket can be made") }
+        guard descriptor >= 0 else { throw failure("cannot create a UDP socket") }
         var size = receiveBufferSize
         // If this fails, the system's default size is sufficient.
         _ = setsockopt(

@@ -26,7 +26,7 @@ struct GossipLog {
         case .left(let members): log("member left", members)
         case .failed(let members): log("member failed", members)
         case .updated(let members): log("member updated", members)
-        case .reaped(let members): log("member forgotten", members)
+        case .reaped(let members): log("member reaped", members)
         case .user(let event):
             logger.debug("user event", metadata: ["name": "\(event.name)"])
         case .query(let query):
@@ -47,74 +47,74 @@ struct GossipLog {
         switch observation {
         case .probeSent, .overloaded: break
         case .probeFailed(let node):
-            logger.debug("a probe failed", metadata: ["member": "\(node)"])
+            logger.debug("probe failed", metadata: ["member": "\(node)"])
         case .probeByStream(let node):
             warn(
-                "a member answers over TCP only: its packets, or ours to it, are lost",
+                "member responds over TCP only; UDP packets to or from it are being lost",
                 ["member": "\(node)"])
         case .suspected(let node, let from), .suspicionConfirmed(let node, let from):
             logger.debug(
-                "a member is suspected", metadata: ["member": "\(node)", "from": "\(from)"])
+                "member suspected", metadata: ["member": "\(node)", "from": "\(from)"])
         case .refuted(let incarnation):
             warn(
-                "others thought that this node is dead; it contradicted",
+                "refuted a claim that this node is dead",
                 ["incarnation": "\(incarnation)"])
         case .healthChanged(let score):
-            logger.debug("the health score changed", metadata: ["score": "\(score)"])
+            logger.debug("health score changed", metadata: ["score": "\(score)"])
         case .malformed(let from, let error):
-            debug("a message cannot be read", ["from": "\(from)", "reason": "\(error)"])
+            debug("cannot decode a gossip message", ["from": "\(from)", "reason": "\(error)"])
         case .refused(let node, let reason):
-            warn("a member was refused", ["member": "\(node)", "reason": "\(reason)"])
+            warn("member rejected", ["member": "\(node)", "reason": "\(reason)"])
         case .conflict(let node, let known, let other):
             warn(
-                "two nodes have one name",
+                "node name conflict",
                 ["member": "\(node)", "known": "\(known)", "other": "\(other)"])
         case .queueOverflow(let count):
-            warn("gossip was given up: the queue is full", ["count": "\(count)"])
+            warn("gossip message dropped: the queue is full", ["count": "\(count)"])
         case .pushPullFailed(let failure):
             logger.debug(
-                "an exchange with a member failed",
+                "exchange with a member failed",
                 metadata: ["address": "\(failure.endpoint)", "reason": "\(failure.reason)"])
         }
     }
 
     mutating func log(_ observation: SerfObservation) {
         switch observation {
-        case .malformed(let error): debug("a message cannot be read", ["reason": "\(error)"])
-        case .misplaced(let type): debug("a message has no place in gossip", ["type": "\(type)"])
+        case .malformed(let error): debug("cannot decode a gossip message", ["reason": "\(error)"])
+        case .misplaced(let type): debug("unexpected gossip message type", ["type": "\(type)"])
         case .intentDropped(let node):
-            debug("an intent was dropped: too many are kept", ["member": "\(node)"])
-        case .eventDropped(let name): warn("an event was dropped", ["name": "\(name)"])
-        case .queryDropped(let name): warn("a query was dropped", ["name": "\(name)"])
-        case .unknownQuery(let name): debug("an unknown internal query", ["name": "\(name)"])
+            debug("intent dropped: the buffer is full", ["member": "\(node)"])
+        case .eventDropped(let name): warn("event dropped", ["name": "\(name)"])
+        case .queryDropped(let name): warn("query dropped", ["name": "\(name)"])
+        case .unknownQuery(let name): debug("unknown internal query", ["name": "\(name)"])
         case .expressionRefused(let expression):
-            debug("a query's filter cannot be used", ["expression": "\(expression)"])
+            debug("invalid query filter", ["expression": "\(expression)"])
         case .queueOverflow(let queue, let dropped):
             warn(
-                "gossip was given up: the queue is full",
+                "gossip message dropped: the queue is full",
                 ["queue": "\(queue)", "count": "\(dropped)"])
         case .leaveRefuted:
-            warn("others were told that this node leaves; it contradicted", [:])
+            warn("refuted a claim that this node is leaving", [:])
         case .reconnecting(let node):
-            logger.debug("a failed member is tried again", metadata: ["member": "\(node)"])
+            logger.debug("reconnecting to a failed member", metadata: ["member": "\(node)"])
         case .nameConflict(let node, let known, let other):
             warn(
-                "two nodes have one name",
+                "node name conflict",
                 ["member": "\(node)", "known": "\(known)", "other": "\(other)"])
         case .conflictResolved(let agreeing, let answers):
             logger.warning(
-                "members were asked which node of this name they know",
+                "queried members to resolve a name conflict",
                 metadata: ["agreeing": "\(agreeing)", "answers": "\(answers)"])
         case .relayed(let to):
-            logger.trace("a response was passed on", metadata: ["to": "\(to)"])
+            logger.trace("response relayed", metadata: ["to": "\(to)"])
         case .keyQuery(let name, let isSuccess, let message):
             logger.info(
-                "the keys were asked for or changed",
+                "keyring request handled",
                 metadata: [
                     "query": "\(name)", "done": "\(isSuccess)", "message": "\(message)",
                 ])
         case .coordinateRefused(let node):
-            debug("a network coordinate makes no sense", ["member": "\(node)"])
+            debug("invalid network coordinate", ["member": "\(node)"])
         }
     }
 

@@ -28,7 +28,9 @@ struct KeyTally: Sendable {
         missing.remove(response.from)
         guard let answer = Self.answer(in: response.payload) else {
             answers.append(
-                .init(from: response.from, isSuccess: false, message: "the answer cannot be read"))
+                .init(
+                    from: response.from, isSuccess: false, message: "the response cannot be decoded"
+                ))
             return
         }
         answers.append(

@@ -8,7 +8,7 @@ extension SerfLayer {
     func refusal(of alive: Alive) -> String? {
         guard alive.node != name else { return nil }
         if members[alive.node] == nil, members.count >= settings.memberCountMax {
-            return "there are \(members.count) members already"
+            return "the limit of \(members.count) members has been reached"
         }
         return foreignTag(of: alive.meta)
     }

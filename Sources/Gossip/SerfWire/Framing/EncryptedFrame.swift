@@ -61,7 +61,7 @@ public struct EncryptedFrame: Sendable, Hashable {
         let frame = stream[Self.streamHeaderSize...]
         guard frame.count >= length else { throw .truncated }
         guard frame.count == length else {
-            throw .malformed("an encrypted stream goes on behind its frame")
+            throw .malformed("an encrypted stream has trailing data after its frame")
         }
         try self.init(frame: frame)
     }

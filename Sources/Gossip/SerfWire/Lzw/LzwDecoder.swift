@@ -51,7 +51,7 @@ struct LzwDecoder {
             } else if code == codes.highest, let next {
                 source = next
             } else {
-                throw .malformed("an LZW code stands for nothing yet")
+                throw .malformed("undefined LZW code")
             }
             guard source.count <= limit - written else { throw .tooLong(limit: limit) }
             if let output = unsafe output {

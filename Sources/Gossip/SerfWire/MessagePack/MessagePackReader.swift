@@ -182,7 +182,7 @@ public struct MessagePackReader {
 
     /// Reads a text; throws if it is not valid UTF-8.
     public mutating func text() throws(WireError) -> String {
-        guard let text = try textIfValid() else { throw .malformed("a text is not UTF-8") }
+        guard let text = try textIfValid() else { throw .malformed("a string is not valid UTF-8") }
         return text
     }
 

@@ -33,7 +33,7 @@ struct MessagePackToken {
         case 0xdd: children = Int(try reader.fixed(UInt32.self))
         case 0xde: children = 2 * Int(try reader.fixed(UInt16.self))
         case 0xdf: children = 2 * Int(try reader.fixed(UInt32.self))
-        default: throw .malformed("c1 begins no value")
+        default: throw .malformed("invalid MessagePack type byte c1")
         }
     }
 }

@@ -74,7 +74,7 @@ public struct NodeState: Sendable, Hashable {
 extension Liveness {
     init(from reader: inout MessagePackReader) throws(WireError) {
         guard let state = Liveness(rawValue: try reader.integer(UInt8.self)) else {
-            throw .malformed("a node's state is none of 0 to 3")
+            throw .malformed("a node's state is not in the range 0 to 3")
         }
         self = state
     }

@@ -55,16 +55,17 @@ extension Memberlist {
         of alive: Alive, isOurs: Bool, delegate: some MemberlistDelegate
     ) -> String? {
         guard SwimNode.isName(alive.node), alive.meta.count <= SwimNode.metaBytesMax else {
-            return "\(alive.node.utf8.count) bytes of name and \(alive.meta.count) of meta"
+            return
+                "the name has \(alive.node.utf8.count) bytes and the metadata \(alive.meta.count)"
         }
         let versions = alive.versions
         guard versions.swimMin > 0, versions.swimMax > 0, versions.swimMin <= versions.swimMax
         else {
-            return "speaks versions \(versions.swimMin) to \(versions.swimMax)"
+            return "supports protocol versions \(versions.swimMin) to \(versions.swimMax)"
         }
         guard !isOurs else { return nil }
         if table[alive.node] == nil, table.count >= settings.nodesMax {
-            return "\(table.count) nodes are known: there is no room for more"
+            return "the limit of \(table.count) nodes has been reached"
         }
         return delegate.refusal(of: alive)
     }

@@ -35,12 +35,12 @@ struct VersionCheck {
     /// Returns why a node's versions are incompatible, or `nil`.
     func refusal(of node: String, _ versions: Versions) -> String? {
         guard swim.holds(versions.swimCurrent) else {
-            return "\(node) speaks protocol \(versions.swimCurrent) of memberlist, where"
-                + " \(swim.lowest) to \(swim.highest) is common"
+            return "\(node) uses memberlist protocol \(versions.swimCurrent), but the cluster "
+                + "supports \(swim.lowest) to \(swim.highest)"
         }
         guard serf.holds(versions.serfCurrent) else {
-            return "\(node) speaks protocol \(versions.serfCurrent) of Serf, where"
-                + " \(serf.lowest) to \(serf.highest) is common"
+            return "\(node) uses Serf protocol \(versions.serfCurrent), but the cluster supports "
+                + "\(serf.lowest) to \(serf.highest)"
         }
         return nil
     }
