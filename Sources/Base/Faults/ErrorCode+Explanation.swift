@@ -155,6 +155,18 @@ extension ErrorCode {
                 "The client presented no valid certificate or password, or its certificate has expired.",
                 "Give the client a certificate (--tls-cert) or a user (--auth-user): see docs/guides/security.md."
             )
+        case .memberFenced:
+            (
+                "The consumer is no longer a group member, or no longer owns the partition.",
+                "Its session expired, or it did not release a revoked partition in time.",
+                "Keep consuming to join again. The next owner resumes at the last committed offset."
+            )
+        case .instanceInUse:
+            (
+                "Another member of the group has this instance id.",
+                "Two consumers share an instance id, or the previous one stopped without leaving.",
+                "Give each consumer its own instance id, or wait until the previous session expires."
+            )
         case .transactionNotFound:
             (
                 "The transactional id does not exist, or belongs to another producer.",

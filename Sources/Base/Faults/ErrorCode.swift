@@ -30,6 +30,8 @@ public enum ErrorCode: Int, Sendable, CaseIterable {
     case userNotFound = 1022
     case transactionNotFound = 1023
     case invalidTransactionState = 1024
+    case memberFenced = 1025
+    case instanceInUse = 1026
 
     // 2xxx: the disk and its content.
     case diskFull = 2001

@@ -26,7 +26,7 @@ extension ErrorCode {
         case .diskFull, .overloaded: .resourceExhausted
         case .dataLoss, .corruptBatch: .dataLoss
         case .outOfOrderSequence, .invalidProducerEpoch, .invalidTransactionState, .groupNotEmpty,
-            .partitionReadOnly,
+            .partitionReadOnly, .memberFenced, .instanceInUse,
             .dataDirectoryLocked, .dataDirectoryUnusable,
             .unsupportedFormat, .gossipNotRunning, .gossipNotEncrypted,
             .keysDiffer:

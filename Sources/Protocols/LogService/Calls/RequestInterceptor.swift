@@ -14,7 +14,7 @@ struct RequestInterceptor: ServerInterceptor {
     /// The methods whose streams last as long as the client likes.
     private static let streams: Set<String> = [
         "Consume", "ConsumeStream", "ProduceStream", "WatchMembers", "WatchEvents", "Watch",
-        "Query",
+        "Query", "Heartbeat",
         "ServerReflectionInfo",
     ]
 
