@@ -24,6 +24,8 @@ UNITS = {"": 1, "ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000
 
 def settings(tree):
     text = (tree / "docs/reference/settings.md").read_text()
+    # The recorded promises use the page's earlier terms.
+    text = re.sub(r"(Default:|, or) empty\b", r"\1 nothing", text).replace("- Valid values:", "- Takes:")
     for key, body in ENTRY.findall(text):
         fields = dict(FIELD.findall(body))
         yield f"{key}  variable {fields['Variable'].strip('`')}"

@@ -95,7 +95,7 @@ public struct TopicDefaults: Sendable, Equatable {
     private static func check(_ name: String) throws(Fault) {
         guard !names.contains(name) else { return }
         throw Fault(
-            .unknownSetting, "there is no topic default \(TopicName.quoted(name))",
+            .unknownSetting, "unknown topic default \(TopicName.quoted(name))",
             hint: "use one of: " + names.joined(separator: ", "))
     }
 

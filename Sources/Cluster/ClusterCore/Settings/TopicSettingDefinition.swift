@@ -130,7 +130,7 @@ public struct TopicSettingDefinition: Sendable {
         let subject = earlierValues == nil ? name : "\(name) \(TopicName.quoted(value))"
         throw Fault(
             .invalidSetting,
-            "\(subject) needs feature level \(featureLevel), and the cluster has \(level)",
+            "\(subject) requires feature level \(featureLevel); the cluster is at level \(level)",
             hint: "Upgrade all servers, and raise cluster.feature_level_max where it is set.")
     }
 

@@ -25,14 +25,14 @@ enum TopicSettingTable {
             .init(\.durability, text: { $0.text }, value: { .init(plain: $0) }), kafka: .string,
             isInKafka: false,
             """
-            When a record is acknowledged. fsync: once it is on disk, so it survives a power loss. \
-            interval: at once, and it is synced within that time. os: at once, and the operating \
-            system decides when to write it.
+            When a record is acknowledged. fsync: after it is synced to disk, so it survives a \
+            power loss. interval: immediately; it is synced within the interval. os: immediately; \
+            the operating system decides when to write it.
             """),
         Row(
             "max.message.bytes", .size((1 << 10)...(64 << 20)), .number(\.messageBytesMax),
             kafka: .int, brokerName: "message.max.bytes",
-            "The largest record, or batch of records, that the topic accepts."),
+            "Maximum size of a record or record batch."),
         Row(
             "message.timestamp.type", .words(TopicSettings.TimestampType.allCases.map(\.rawValue)),
             .word(\.timestampType), kafka: .string, brokerName: "log.message.timestamp.type",
@@ -46,26 +46,26 @@ enum TopicSettingTable {
             .init(\.replicas, text: { $0.text }, value: { Int($0).map { .fixed($0) } ?? .auto }),
             role: .placement, kafka: .string,
             """
-            The number of replicas of each partition. With auto it is three from three servers on, \
-            otherwise one.
+            Replication factor. With auto it is 3 in a cluster of three or more servers, otherwise \
+            1.
             """),
         Row(
             "retention.bytes", .size(-1...Int64.max), .number(\.retentionBytes), kafka: .long,
             brokerName: "log.retention.bytes",
-            "Size of a partition beyond which its oldest segments are deleted; -1 for no limit."),
+            "Maximum size of a partition before its oldest segments are deleted; -1 for no limit."),
         Row(
             "retention.ms", .duration(-1...Int64.max), .number(\.retentionMilliseconds),
             kafka: .long, brokerName: "log.retention.ms",
-            "Age beyond which records are deleted, in whole segments; -1 for no limit."),
+            "Retention time. Older records are deleted in whole segments; -1 for no limit."),
         Row(
             "segment.bytes", .size((1 << 20)...(2 << 30)), .number(\.segmentBytes), kafka: .int,
             brokerName: "log.segment.bytes",
-            "Size at which a new segment begins. Retention deletes whole segments."),
+            "Size at which a new segment is rolled. Retention deletes whole segments."),
         Row(
             "segment.ms", .duration(1...Int64.max), .number(\.segmentMilliseconds), kafka: .long,
             brokerName: "log.roll.ms", featureLevel: ClusterState.settingsLevel,
             earlier: .duration(1000...Int64.max),
-            "Age at which a new segment begins, however small the current one is."),
+            "Age at which a new segment is rolled, even if the active segment is not full."),
     ]
 
     /// These have no configurable defaults: all replicas must agree on them at any feature level.
@@ -74,25 +74,28 @@ enum TopicSettingTable {
             "cleanup.policy", .list(["compact", "delete"]), .word(\.cleanupPolicy), .list,
             "log.cleanup.policy",
             """
-            How records are removed. delete: by retention.ms and retention.bytes. compact: once a \
-            later record has the same key, so every record needs one.
+            Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: \
+            keep the latest record of each key; every record must have a key.
             """),
         compaction(
             "delete.retention.ms", .duration(0...Int64.max), .number(\.tombstoneRetention), .long,
             "log.cleaner.delete.retention.ms",
-            "How long a tombstone stays after all replicas have been compacted past it."),
+            "How long a tombstone is retained after all replicas have been compacted past it."),
         compaction(
             "max.compaction.lag.ms", .duration(1...Int64.max), .number(\.compactionLagMax), .long,
             "log.cleaner.max.compaction.lag.ms",
-            "Age of a segment at which it is closed and compacted, whatever the dirty ratio."),
+            "Age at which a segment is closed and compacted, regardless of the dirty ratio."),
         compaction(
             "min.cleanable.dirty.ratio", .ratio,
             .init(\.dirtyRatioMin, text: { "\($0)" }, value: { Double($0) }), .double,
             "log.cleaner.min.cleanable.ratio",
-            "The share of a partition's closed segments that must be new before it is compacted."),
+            """
+            Minimum uncompacted fraction of a partition's closed segments that triggers compaction.
+            """),
         compaction(
             "min.compaction.lag.ms", .duration(0...Int64.max), .number(\.compactionLagMin), .long,
-            "log.cleaner.min.compaction.lag.ms", "Age below which a record is not compacted."),
+            "log.cleaner.min.compaction.lag.ms",
+            "Minimum age of a record before it can be compacted."),
     ]
 
     private static let guarantees: [Row] = [
@@ -101,23 +104,24 @@ enum TopicSettingTable {
             kafka: .long, brokerName: "log.flush.interval.messages",
             featureLevel: ClusterState.settingsLevel, earlier: .words([endless]),
             """
-            The number of records after which a partition is synced at the latest. Any value but the \
-            default makes the topic's durability fsync.
+            Maximum number of records between syncs of a partition. Any non-default value sets the \
+            topic's durability to fsync.
             """),
         Row(
             "flush.ms", .duration(0...Int64.max), .number(\.flushMilliseconds),
             role: .compatibility, kafka: .long, brokerName: "log.flush.interval.ms",
             featureLevel: ClusterState.settingsLevel, earlier: .words([endless]),
             """
-            The time after which a record is synced at the latest. A durability that would sync later \
-            becomes this interval, or fsync with 0.
+            Maximum time before a record is synced. It overrides a durability setting that would \
+            sync later; 0 means fsync.
             """),
         Row(
             "min.insync.replicas", .count(1...4), .number(\.insyncReplicasMin),
             role: .compatibility, kafka: .int,
             """
-            The fewest replicas that an acknowledged record must be on. It is always on a majority, \
-            which Kafka's clients read as the value. A larger value is refused.
+            Minimum number of replicas that must store a record before it is acknowledged. A \
+            majority is always required, and is the value reported to Kafka clients. A larger \
+            value is rejected.
             """),
     ]
 
@@ -157,7 +161,7 @@ enum TopicSettingTable {
             indexes),
         stored(
             "segment.jitter.ms", .duration(0...Int64.max), "0", .long, "log.roll.jitter.ms",
-            "Segments begin at segment.ms, without jitter."),
+            "Segments are rolled at segment.ms, without jitter."),
     ]
 
     /// Settings whose other values would promise something that the server does not do.
@@ -182,12 +186,12 @@ enum TopicSettingTable {
     private static let format = "Batches are stored and sent in the format of Kafka 0.11 and later."
     private static let indexes = "The server chooses the density and the size of its indexes."
     private static let level = "The server compresses batches at the default level."
-    private static let local = "All records are on the server's own disk."
+    private static let local = "All records are stored on local disk."
     private static let throttle =
-        "A server's leader.replication.throttled.rate applies to the copies of all topics."
+        "The server's leader.replication.throttled.rate applies to all topics."
 
     private static let majority = "a majority of the replicas has every acknowledged record"
-    private static let tiers = "all records are on the server's own disk"
+    private static let tiers = "all records are stored on local disk"
     private static let times = "records with any timestamp are accepted"
 
     /// A setting of compaction, of which earlier releases accept only the default.

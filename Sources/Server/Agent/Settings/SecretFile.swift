@@ -28,11 +28,11 @@ struct SecretFile {
         }
         defer { close(descriptor) }
         guard let mode = FilePermissions.ofRegularFile(descriptor) else {
-            throw refusal("is no file")
+            throw refusal("is not a regular file")
         }
         guard mode & 0o007 == 0 else {
             throw Fault(
-                .invalidValue, "\(key): \(path) can be read by everybody",
+                .invalidValue, "\(key): \(path) is world-readable",
                 hint: SecretMode.remedy(for: path))
         }
         var bytes = [UInt8](repeating: 0, count: Self.sizeMax + 1)
@@ -49,7 +49,7 @@ struct SecretFile {
             if more == 0 { return Array(bytes[..<count]) }
             count += more
         }
-        throw refusal("has more than \(Self.sizeMax) bytes")
+        throw refusal("exceeds \(Self.sizeMax) bytes")
     }
 
     /// Reads the file as text; blocks.

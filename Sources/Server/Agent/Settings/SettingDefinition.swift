@@ -132,7 +132,7 @@ extension SettingDefinition {
         _ key: String, _ path: SettingPath<String>, isOptional: Bool, about: String
     ) -> Self {
         Self(
-            key, path, range: isOptional ? "a path, or nothing" : "a path", about: about,
+            key, path, range: isOptional ? "a path, or empty" : "a path", about: about,
             isPath: true, render: { $0 },
             parse: { $0.utf8.contains(0) || $0.isEmpty && !isOptional ? nil : $0 })
     }

@@ -82,7 +82,7 @@ public struct SettingsFile {
         for (key, value) in mapping {
             guard let word = key.string else {
                 throw Fault(
-                    .configurationUnreadable, "\(place(key.mark)): a key must be a text")
+                    .configurationUnreadable, "\(place(key.mark)): a key must be a string")
             }
             let name = prefix.isEmpty ? word : "\(prefix).\(word)"
             switch value {
@@ -104,7 +104,7 @@ public struct SettingsFile {
         if let first = keys.first(where: { $0.name == key.name }) {
             throw Fault(
                 .configurationUnreadable,
-                "\(path):\(key.line ?? 0): \(key.name) stands on line \(first.line ?? 0) already")
+                "\(path):\(key.line ?? 0): \(key.name) is already set on line \(first.line ?? 0)")
         }
         guard keys.count < Self.keysMax else {
             throw Fault(.configurationUnreadable, "\(path): more than \(Self.keysMax) keys")
@@ -157,11 +157,11 @@ public struct SettingsFile {
         switch error {
         case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
             .composer(_, let problem, let mark, _):
-            "\(mark.line): not YAML: \(problem)"
+            "\(mark.line): invalid YAML: \(problem)"
         case .duplicatedKeysInMapping(let duplicates, let context):
-            "\(context.mark.line): a key stands twice: \(duplicates.joined(separator: ", "))"
-        case .reader(let problem, _, _, _): " not YAML: \(problem)"
-        default: " not YAML: \(error)"
+            "\(context.mark.line): duplicate key: \(duplicates.joined(separator: ", "))"
+        case .reader(let problem, _, _, _): " invalid YAML: \(problem)"
+        default: " invalid YAML: \(error)"
         }
     }
 }

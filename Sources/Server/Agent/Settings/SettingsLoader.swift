@@ -219,12 +219,12 @@ extension SettingsLoader {
     private func expanded(_ path: String) throws(SettingDefinition.Mismatch) -> String {
         guard path == "~" || path.hasPrefix("~/") else { return path }
         guard let home, !home.isEmpty else {
-            throw SettingDefinition.Mismatch(expected: "a path from / on, since HOME is not set")
+            throw SettingDefinition.Mismatch(expected: "an absolute path, because HOME is not set")
         }
         let whole = home + path.dropFirst()
         guard access(path, F_OK) != 0 else {
             throw SettingDefinition.Mismatch(
-                expected: "./\(path) for what is there under that very name, or \(whole)")
+                expected: "./\(path) for the existing path with that literal name, or \(whole)")
         }
         return whole
     }
@@ -247,7 +247,7 @@ extension SettingsLoader {
             let place = layers.last.map { "\($0.source(definition))" } ?? ""
             return Fault(
                 .invalidValue, "\(place): \(definition.key) is a list",
-                hint: "Give one value: \(definition.range).")
+                hint: "Expected a single value: \(definition.range).")
         }
         // An error cannot occur: the value was read a moment ago.
         let text = definition.isSecret ? "***" : (try? value(of: definition, in: layers))?.text
@@ -256,7 +256,7 @@ extension SettingsLoader {
             ? " \(Self.placeholderNote) Set \(definition.variable) to the value instead." : ""
         return Fault(
             .invalidValue, "\(source): \(definition.key) cannot be '\(text ?? "")'",
-            hint: "Give \(mismatch.expected).\(note)")
+            hint: "Expected \(mismatch.expected).\(note)")
     }
 
     private func unknownKeys(in file: SettingsFile?, among definitions: [SettingDefinition])
@@ -280,12 +280,12 @@ extension SettingsLoader {
     static func unknown(_ name: String, _ place: String, among names: [String]) -> Fault {
         if let listener = NamedListener.name(inKey: name), !SettingsTable.isListenerName(listener) {
             return Fault(
-                .unknownKey, "\(place): there is no key \(name)",
-                hint: "The name of a listener is \(SettingsTable.listenerNameRange).")
+                .unknownKey, "\(place): unknown key \(name)",
+                hint: "A listener name must be \(SettingsTable.listenerNameRange).")
         }
         let nearest = NearestName.find(name, among: names)
         return Fault(
-            .unknownKey, "\(place): there is no key \(name)",
+            .unknownKey, "\(place): unknown key \(name)",
             hint: nearest.map { "Did you mean \($0)?" })
     }
 

@@ -13,8 +13,8 @@ public enum SettingsReference {
     public static func exampleYAML(defaults: Settings = Settings()) -> String {
         var lines = [
             "# Every setting of a Cordwood server with its default.",
-            "# Flags and CORDWOOD_* variables come before what stands here;",
-            "# the variable of log.level, for one, is CORDWOOD_LOG_LEVEL.",
+            "# Flags and CORDWOOD_* environment variables override this file.",
+            "# For example, CORDWOOD_LOG_LEVEL overrides log.level.",
         ]
         var open: [String] = []
         for section in SettingsTable.sections {
@@ -55,26 +55,26 @@ public enum SettingsReference {
                 + "Sources/Server/Agent/Settings instead. -->",
             "# Settings",
             "",
-            "A server takes each setting from the first of these that has it: a flag of the",
-            "command line, a `CORDWOOD_*` variable of the environment, the YAML file, the default.",
-            "`cordwood config show` tells which it was, and `cordwood config example` prints a complete file.",
+            "Settings are read from these sources, highest precedence first: command-line flags,",
+            "`CORDWOOD_*` environment variables, the YAML file, the defaults.",
+            "`cordwood config show` shows each value's source; `cordwood config example` prints a complete file.",
             "",
-            "`cordwood config check` runs the checks of a start and changes nothing: keys, values, addresses,",
-            "certificates, key files, Casbin's files and the place of the data directory, but not the logs in",
+            "`cordwood config check` runs the startup checks without changing anything: keys, values, addresses,",
+            "certificates, key files, Casbin files and the location of the data directory, but not the logs in",
             "it. Run it on the server's machine, as the server's user. A port in use and a data directory",
-            "that this user cannot write are warnings. `cordwood cluster status` names settings that do not",
-            "work together across servers; see [the cluster guide](../guides/cluster.md#settings-that-must-agree).",
+            "that this user cannot write are warnings. `cordwood cluster status` reports settings that",
+            "conflict between servers; see [the cluster guide](../guides/cluster.md#settings-that-must-agree).",
             "",
             "Sizes are written `512B`, `64KiB`, `1.5GiB` or `2Gi` (`KB`, `MB`, `GB` or `K`, `M`, `G` are powers",
             "of 1000), durations `250ms`, `10s`, `15m`, `12h`, `7d` or `1h30m`. Numbers may have an exponent, as",
             "Helm writes them: `6.048e+08`. A listening address `:9092` means `0.0.0.0:9092`. Variables such as",
-            "`${HOST}` are not expanded. In the file, a key's words",
+            "`${HOST}` are not expanded. In the file, keys",
             "may be nested or written with dots: `log: {level: debug}` is `log.level: debug`. A path that",
-            "begins with `~/` lies in the home of the server's user.",
+            "begins with `~/` is relative to the home directory of the server's user.",
             "",
-            "On SIGHUP `cordwood serve` reads the file again and applies the settings that are marked",
-            "\"Reloaded on SIGHUP\". Open Kafka connections keep their settings. The log names the settings",
-            "that changed and those that need a restart. If the file is invalid, the old settings stay.",
+            "On SIGHUP `cordwood serve` reloads the file and applies the settings that are marked",
+            "\"Reloaded on SIGHUP\". Open Kafka connections keep their settings. The log lists the settings",
+            "that changed and those that require a restart. If the file is invalid, no setting changes.",
         ]
         for section in sections {
             lines += ["", "## \(section.title)"]
@@ -87,8 +87,8 @@ public enum SettingsReference {
                 ]
                 lines += wrap(definition.about, width: 96)
                 lines += [
-                    "", "- Takes: \(definition.range)",
-                    "- Default: \(value.isEmpty ? "nothing" : "`\(value)`")\(note)",
+                    "", "- Valid values: \(definition.range)",
+                    "- Default: \(value.isEmpty ? "empty" : "`\(value)`")\(note)",
                     "- Variable: `\(definition.variable)`",
                 ]
                 if definition.isReloaded { lines.append("- Reloaded on SIGHUP") }
@@ -106,10 +106,10 @@ public enum SettingsReference {
         let all = TopicSettingDefinition.all
         return [
             "", "## Settings of a topic", "",
-            "A topic has the default of each setting until `cordwood topic create` or `cordwood topic config`",
-            "gives it a value. A standalone server takes the defaults from its `topics.default.*`. A cluster",
-            "records those of its founder, and `cordwood topic defaults` changes them. Values are stored and",
-            "reported as plain numbers: bytes, and milliseconds.",
+            "A topic uses the default of each setting unless `cordwood topic create` or `cordwood topic config`",
+            "overrides it. A standalone server reads the defaults from `topics.default.*`. A cluster stores the",
+            "defaults of the server that bootstraps it; `cordwood topic defaults` changes them. Values are stored and",
+            "reported as plain numbers of bytes or milliseconds.",
         ] + table(of: all.filter(\.hasEffect)) + ignoredLines + fixedLines
     }
 
@@ -124,13 +124,13 @@ public enum SettingsReference {
     private static var fixedLines: [String] {
         [
             "",
-            "The following settings of Kafka take only their default, since other values promise what the server",
-            "does not do.",
+            "The following Kafka settings accept only their default, because the server does not implement the",
+            "behavior of other values.",
         ] + table(of: TopicSettingDefinition.all.filter(\.isFixed))
     }
 
     private static func table(of definitions: [TopicSettingDefinition]) -> [String] {
-        ["", "| setting | takes | default | description |", "| --- | --- | --- | --- |"]
+        ["", "| setting | valid values | default | description |", "| --- | --- | --- | --- |"]
             + definitions.map { definition in
                 let value =
                     definition.defaultValue == "\(Int64.max)"
@@ -144,9 +144,11 @@ public enum SettingsReference {
     private static func levelNote(of definition: TopicSettingDefinition) -> String {
         let level = definition.featureLevel
         guard level > 0 else { return "" }
-        guard let earlier = definition.earlierRange else { return " Needs feature level \(level)." }
+        guard let earlier = definition.earlierRange else {
+            return " Requires feature level \(level)."
+        }
         return definition.role == .compatibility
-            ? " Values other than the default need feature level \(level)."
+            ? " Non-default values require feature level \(level)."
             : " Below feature level \(level): \(earlier)."
     }
 

@@ -40,7 +40,7 @@ public final class SettingsReload: Sendable {
         guard faults.isEmpty else {
             for fault in faults {
                 logger.error(
-                    "the settings are not reloaded, and the old ones stay",
+                    "settings reload failed; keeping the current settings",
                     metadata: [
                         "error": "\(fault.message)", "err_code": "\(fault.code.text)",
                         "hint": "\(fault.hint ?? fault.code.remedy)",
@@ -52,11 +52,11 @@ public final class SettingsReload: Sendable {
         node.apply(settings)
         output.setLevel(settings.log.level)
         logger.notice(
-            "the settings are reloaded",
+            "settings reloaded",
             metadata: ["changed": .array(taken.map { .string($0) })])
         if !waiting.isEmpty {
             logger.warning(
-                "some settings have changed that only a restart takes over",
+                "some changed settings require a restart",
                 metadata: ["need_restart": .array(waiting.map { .string($0) })])
         }
     }

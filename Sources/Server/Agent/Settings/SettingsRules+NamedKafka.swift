@@ -10,15 +10,15 @@ extension SettingsRules {
         let ports = loaded.settings.namedKafkaPorts
         let count = Rule(
             keys: ports.map { $0.key("address") },
-            demand: "a server has at most \(NamedListener.countMax) named Kafka listeners",
+            demand: "at most \(NamedListener.countMax) named Kafka listeners are allowed",
             holds: { _ in ports.count <= NamedListener.countMax })
         // Otherwise the settings under a misspelled name would be ignored.
         let addresses = loaded.entries.filter {
             $0.key.hasPrefix(NamedListener.keyPrefix) && $0.key.hasSuffix(".address")
         }.map { entry in
             Rule(
-                keys: [entry.key], demand: "a named Kafka listener needs an address",
-                hint: "Set \(entry.key); none turns the listener off.",
+                keys: [entry.key], demand: "a named Kafka listener requires an address",
+                hint: "Set \(entry.key); none disables the listener.",
                 holds: { _ in entry.source != .defaults || entry.value != "none" })
         }
         return [count] + addresses + ports.flatMap(portRules)
@@ -34,17 +34,17 @@ extension SettingsRules {
                 holds: { $0.allowsRemoteClients(on: port) || port.address.isLoopback != false }),
             dialable(port.key("advertise"), \ListenSettings.[named: port.name].advertise),
             Rule(
-                keys: [port.key("tls.mode"), "tls.cert"], demand: "TLS needs a certificate",
+                keys: [port.key("tls.mode"), "tls.cert"], demand: "TLS requires a certificate",
                 hint: "Set tls.cert and tls.key.",
                 holds: { port.tlsMode == .off || !$0.tls.certificate.isEmpty }),
             Rule(
                 keys: [port.key("tls.client_auth"), "tls.ca"],
-                demand: "certificates of clients can only be checked with their authorities",
+                demand: "verifying client certificates requires a CA certificate",
                 hint: "Set tls.ca.",
                 holds: { port.clients == .none || !$0.tls.authorities.isEmpty }),
             Rule(
                 keys: [port.key("tls.mode"), port.key("tls.client_auth")],
-                demand: "without TLS, clients cannot show certificates",
+                demand: "client certificates require TLS",
                 hint: "Set \(port.key("tls.mode")) to required.",
                 holds: { settings in
                     port.tlsMode != .off

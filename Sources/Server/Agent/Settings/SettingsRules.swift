@@ -17,7 +17,7 @@ enum SettingsRules {
     }
 
     private static let keysHint = """
-        Give all servers the same keys with gossip.keys.file, or accept the risk with \
+        Set gossip.keys.file to the same keys on all servers, or accept the risk with \
         --insecure-allow-plaintext.
         """
 
@@ -29,25 +29,25 @@ enum SettingsRules {
         [
             Rule(
                 keys: ["disk.low", "disk.critical"],
-                demand: "disk.low must be disk.critical or more",
+                demand: "disk.low must be at least disk.critical",
                 holds: { $0.disk.lowBytes >= $0.disk.criticalBytes }),
             Rule(
                 keys: ["topics.default.max.message.bytes", "limits.record"],
-                demand: "topics.default.max.message.bytes must be limits.record or less",
+                demand: "topics.default.max.message.bytes must not exceed limits.record",
                 holds: { $0.topicDefaults.messageBytesMax <= $0.limits.recordBytes }),
             Rule(
                 keys: ["topics.default.segment.bytes", "topics.default.max.message.bytes"],
                 demand: """
-                    topics.default.segment.bytes must be topics.default.max.message.bytes or more
+                    topics.default.segment.bytes must be at least topics.default.max.message.bytes
                     """,
                 holds: { $0.topicDefaults.segmentBytes >= $0.topicDefaults.messageBytesMax }),
             Rule(
                 keys: ["limits.queue", "limits.record"],
-                demand: "limits.queue must be limits.record or more",
+                demand: "limits.queue must be at least limits.record",
                 holds: { $0.limits.queueBytes >= $0.limits.recordBytes }),
             Rule(
                 keys: ["kafka.groups.session.min", "kafka.groups.session.max"],
-                demand: "kafka.groups.session.min must be kafka.groups.session.max or less",
+                demand: "kafka.groups.session.min must not exceed kafka.groups.session.max",
                 holds: { $0.kafka.groupSessionMin <= $0.kafka.groupSessionMax }),
         ]
     }
@@ -81,7 +81,7 @@ enum SettingsRules {
                 }),
             Rule(
                 keys: ["listen.peers.address"],
-                demand: "without keys, listen.peers.address must be a loopback address",
+                demand: "without gossip keys, listen.peers.address must be a loopback address",
                 code: .plaintextRefused,
                 hint: keysHint,
                 holds: { settings in
@@ -90,7 +90,7 @@ enum SettingsRules {
                 }),
             Rule(
                 keys: ["gossip.bind", "listen.peers.address", "gossip.seeds"],
-                demand: "a server finds its cluster by gossip, which is turned off",
+                demand: "cluster discovery requires gossip, which is disabled",
                 holds: { settings in
                     settings.listen.peersAddress == nil || settings.gossip.bind != nil
                         || settings.gossip.seeds.isEmpty
@@ -110,8 +110,8 @@ enum SettingsRules {
     /// The rule for an advertised address.
     static func dialable(_ key: String, _ path: KeyPath<ListenSettings, String>) -> Rule {
         Rule(
-            keys: [key], demand: "\(key) must be one address and port, which others can dial",
-            hint: "Give the address that others reach this server at, or leave the setting out.",
+            keys: [key], demand: "\(key) must be a specific, reachable address and port",
+            hint: "Specify the address at which this server is reachable, or remove the setting.",
             holds: { settings in
                 guard let address = ListenAddress(settings.listen[keyPath: path]) else {
                     return true
@@ -128,14 +128,14 @@ enum SettingsRules {
                 holds: { $0.tls.certificate.isEmpty == $0.tls.key.isEmpty }),
             Rule(
                 keys: ["tls.mode", "tls.grpc.mode", "tls.kafka.mode", "tls.cert"],
-                demand: "TLS needs a certificate",
+                demand: "TLS requires a certificate",
                 hint: "Set tls.cert and tls.key.",
                 holds: { !$0.tls.isOn || !$0.tls.certificate.isEmpty }),
             Rule(
                 keys: [
                     "tls.client_auth", "tls.grpc.client_auth", "tls.kafka.client_auth", "tls.ca",
                 ],
-                demand: "certificates of clients can only be checked with their authorities",
+                demand: "verifying client certificates requires a CA certificate",
                 hint: "Set tls.ca.",
                 holds: { settings in
                     !settings.tls.authorities.isEmpty
@@ -145,12 +145,12 @@ enum SettingsRules {
                 }),
             Rule(
                 keys: ["tls.ca", "tls.cert"],
-                demand: "without TLS, clients cannot show certificates",
+                demand: "client certificates require TLS",
                 hint: "Set tls.cert and tls.key.",
                 holds: { $0.tls.authorities.isEmpty || !$0.tls.certificate.isEmpty }),
             Rule(
                 keys: ["tls.ca", "listen.peers.address"],
-                demand: "the servers of a cluster check each other's certificates",
+                demand: "TLS between servers requires a CA certificate",
                 hint: "Set tls.ca.",
                 holds: { settings in
                     settings.tls.mode(of: .servers) == .off || settings.listen.peersAddress == nil
@@ -159,10 +159,10 @@ enum SettingsRules {
             Rule(
                 keys: ["tls.grpc.mode", "tls.mode", "listen.peers.address"],
                 demand: """
-                    the servers of a cluster also call each other's gRPC ports, which have TLS if the \
-                    connections between servers do
+                    TLS must be enabled for both the gRPC port and the peer port, or for neither: \
+                    servers connect to each other on both
                     """,
-                hint: "Leave out tls.grpc.mode, or set both to optional or required.",
+                hint: "Remove tls.grpc.mode, or set both to optional or required.",
                 holds: { settings in
                     settings.listen.peersAddress == nil
                         || (settings.tls.mode(of: .grpc) == .off)
@@ -196,7 +196,7 @@ enum SettingsRules {
         [
             Rule(
                 keys: ["kafka.sasl.session"],
-                demand: "clients need some seconds to log in again",
+                demand: "the SASL session is too short for clients to reauthenticate",
                 hint: "Set it to 5s or more, or to 0.",
                 holds: { $0.kafka.saslSessionMax == 0 || $0.kafka.saslSessionMax >= 5000 })
         ]
@@ -206,20 +206,20 @@ enum SettingsRules {
         [
             Rule(
                 keys: ["cluster.expect", "gossip.seeds"],
-                demand: "gossip.seeds must name as many servers as cluster.expect",
-                hint: "Name all servers that found the cluster, this one included.",
+                demand: "the number of servers in gossip.seeds must equal cluster.expect",
+                hint: "List all servers that bootstrap the cluster, including this one.",
                 holds: { settings in
                     settings.expectedServers == 0
                         || settings.gossip.seeds.count == settings.expectedServers
                 }),
             Rule(
                 keys: ["cluster.expect", "listen.peers.address"],
-                demand: "servers that found a cluster need an address for each other",
+                demand: "bootstrapping a cluster requires a peer address",
                 hint: "Set listen.peers.address, or --peers.",
                 holds: { $0.expectedServers == 0 || $0.listen.peersAddress != nil }),
             Rule(
                 keys: ["gossip.bind"],
-                demand: "without keys, gossip.bind must be a loopback address",
+                demand: "without gossip keys, gossip.bind must be a loopback address",
                 code: .plaintextRefused,
                 hint: keysHint,
                 holds: { settings in
@@ -228,15 +228,15 @@ enum SettingsRules {
                 }),
             Rule(
                 keys: ["gossip.advertise"],
-                demand: "gossip.advertise must be one address, which others can dial",
-                hint: "Give the address that the other servers reach this machine at.",
+                demand: "gossip.advertise must be a specific, reachable address",
+                hint: "Specify the address at which the other servers reach this machine.",
                 holds: { ListenAddress($0.gossip.advertise)?.isUnspecified != true }),
             Rule(
                 keys: ["gossip.seeds", "gossip.bind", "gossip.advertise"],
-                demand: "servers elsewhere cannot reach this one at a loopback address",
+                demand: "remote servers cannot reach this server at a loopback address",
                 hint: """
-                    Set gossip.bind to an address of the network, or gossip.advertise to the one \
-                    that the other servers reach this machine at.
+                    Set gossip.bind to a non-loopback address, or gossip.advertise to the address \
+                    at which the other servers reach this machine.
                     """,
                 holds: { settings in
                     // Names are resolved and checked when the node starts.
@@ -247,10 +247,10 @@ enum SettingsRules {
                 }),
             Rule(
                 keys: ["gossip.seeds", "listen.peers.address", "listen.peers.advertise"],
-                demand: "servers elsewhere cannot connect to this one at a loopback address",
+                demand: "remote servers cannot connect to this server at a loopback address",
                 hint: """
-                    Set listen.peers.address to an address of the network, or \
-                    listen.peers.advertise to the one that the other servers reach this machine at.
+                    Set listen.peers.address to a non-loopback address, or listen.peers.advertise \
+                    to the address at which the other servers reach this machine.
                     """,
                 holds: { settings in
                     guard let address = settings.listen.peersAddress,
@@ -266,13 +266,13 @@ enum SettingsRules {
         [
             Rule(
                 keys: ["gossip.discover", "gossip.seeds"],
-                demand: "gossip.discover needs gossip.seeds",
-                hint: "Name the servers that found the cluster in gossip.seeds.",
+                demand: "gossip.discover requires gossip.seeds",
+                hint: "List the servers that bootstrap the cluster in gossip.seeds.",
                 holds: { $0.gossip.discover.isEmpty || !$0.gossip.seeds.isEmpty }),
             Rule(
                 keys: ["gossip.discover", "gossip.bind", "gossip.advertise"],
-                demand: "servers elsewhere cannot reach this one at a loopback address",
-                hint: "Set gossip.bind or gossip.advertise to an address of the network.",
+                demand: "remote servers cannot reach this server at a loopback address",
+                hint: "Set gossip.bind or gossip.advertise to a non-loopback address.",
                 holds: { settings in
                     settings.gossip.advertised?.isLoopback != true
                         || GossipAddress.parse(settings.gossip.discover)?.isLoopback != false

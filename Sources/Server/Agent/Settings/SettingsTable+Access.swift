@@ -7,11 +7,11 @@ extension SettingsTable {
     static let access: [SettingDefinition] = [
         SettingDefinition(
             "auth.admins", \.administrators,
-            range: "certificate:NAME, password:NAME or token:NAME, several with commas between, "
-                + "or nothing",
+            range:
+                "a comma-separated list of certificate:NAME, password:NAME or token:NAME, or empty",
             about: """
-                The administrators, who may do everything on this server, whatever the access rules \
-                say. A cluster that is founded with it has its rules in force from the beginning: \
+                Administrators (super users), who bypass the access rules on this server. A \
+                cluster that is bootstrapped with this setting enforces its rules from the start: \
                 see cordwood acl mode.
                 """,
             takesList: true, render: \.text,
@@ -23,22 +23,23 @@ extension SettingsTable {
         .toggle(
             "auth.required", \.requiresAuthentication,
             about: """
-                Whether every client port requires a certificate or a password, in every mode of the \
-                access rules. The Kafka port must then be off, or require SASL or client certificates. \
-                Health checks stay open, and so does /metrics with metrics.public.
+                Whether every client port requires a certificate or a password, regardless of the \
+                ACL mode. The Kafka port must then be disabled, or require SASL or client \
+                certificates. Health checks need no authentication, nor does /metrics with \
+                metrics.public.
                 """),
         .path(
             "auth.casbin.model", \.casbin.model, isOptional: true,
             about: """
-                A model of Casbin, such as the model.conf of the book Distributed Services with Go. \
-                With it and auth.casbin.policy, the policy decides on this server in place of the \
-                cluster's access rules.
+                Casbin model file, such as model.conf from the book Distributed Services with Go. \
+                If this and auth.casbin.policy are set, the server authorizes requests by the \
+                policy instead of the cluster's access rules.
                 """),
         .path(
             "auth.casbin.policy", \.casbin.policy, isOptional: true,
             about: """
-                The policy of Casbin, such as the book's policy.csv. Both files are read again every 10 \
-                seconds and at SIGHUP.
+                Casbin policy file, such as the book's policy.csv. Both files are reloaded every \
+                10 seconds and on SIGHUP.
                 """),
     ]
 }

@@ -7,11 +7,12 @@ extension SettingsTable {
     static let kafka: [SettingDefinition] = [
         SettingDefinition(
             "kafka.sasl.mechanisms", \.kafka.saslMechanisms,
-            range: "some of \(text(of: SaslMechanism.allCases)), or nothing",
+            range: "any of \(text(of: SaslMechanism.allCases)), or empty",
             about: """
-                How Kafka clients log in, before any other request. Nothing lets all clients in that \
-                can connect. PLAIN sends the password itself, so it is offered over TLS and to \
-                clients on this machine only. A change is for new connections.
+                SASL mechanisms with which Kafka clients must authenticate before any other \
+                request. If empty, SASL is disabled and any client that can connect is accepted. \
+                PLAIN sends the password in clear text, so it is offered only over TLS and to \
+                local clients. Changes apply to new connections.
                 """,
             takesList: true, render: { text(of: $0) }, parse: { mechanisms(in: $0) }
         ).shared.reloaded,
@@ -19,78 +20,82 @@ extension SettingsTable {
             "kafka.sasl.session", \.kafka.saslSessionMax, in: 0...(30 * 86_400_000),
             isEndless: false,
             about: """
-                How long a login is good for; 0 for as long as the connection. After it, clients \
-                log in again over the same connection, or over a new one if they cannot (KIP-368).
+                Lifetime of a SASL session; 0 for no limit. Clients then reauthenticate on the \
+                same connection (KIP-368), or reconnect if they do not support that.
                 """
         ).reloaded,
         .toggle(
             "kafka.auto_create_topics", \.kafka.autoCreateTopics,
             about: """
-                Create a topic that a Kafka client asks for by name and that is missing, unless \
-                the client forbids it.
+                Automatically create a missing topic that a Kafka client requests by name, unless \
+                the client disables this.
                 """
         ).shared.reloaded,
         .size(
             "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30),
-            about: "The largest request. A connection that announces more is closed."
+            about: "Maximum request size. A connection that declares a larger request is closed."
         ).reloaded,
         .size(
             "kafka.limits.fetch", \.kafka.fetchBytes, in: (1 << 10)...(1 << 30),
             about: """
-                The largest answer to a fetch, whatever the client asks for. A batch that is \
-                larger alone comes whole.
+                Maximum size of a fetch response, regardless of the client's limit. A single batch \
+                that exceeds it is still returned in full.
                 """
         ).reloaded,
         .size(
             "kafka.limits.connection", \.kafka.connectionBytes, in: (64 << 10)...(1 << 30),
             about: """
-                Requests under way on one connection. Beyond it the connection is read no \
-                further until some are answered.
+                Maximum size of in-flight requests per connection. Above it, the server stops \
+                reading from the connection until some requests complete.
                 """
         ).reloaded,
         .size(
             "kafka.limits.total", \.kafka.totalBytes, in: (1 << 20)...(64 << 30),
             about: """
-                Requests under way on all connections. Beyond it none is read further until half \
-                of it is answered.
+                Maximum size of in-flight requests on all connections. Above it, the server stops \
+                reading requests until usage falls to half.
                 """),
         .milliseconds(
             "kafka.groups.session.min", \.kafka.groupSessionMin, in: 100...3_600_000,
             isEndless: false,
             about: """
-                The least session timeout that a member of a consumer group may ask for. Below \
-                some seconds a pause of its runtime counts as its death.
+                Minimum session timeout that a consumer group member may request. Below a few \
+                seconds, a garbage collection pause can expire the session.
                 """
         ).shared,
         .milliseconds(
             "kafka.groups.session.max", \.kafka.groupSessionMax, in: 1000...86_400_000,
             isEndless: false,
-            about: "The greatest: how long a dead member may hold up its partitions."
+            about: """
+                Maximum session timeout that a member may request, which limits how long a failed \
+                member keeps its partitions.
+                """
         ).shared,
         .milliseconds(
             "kafka.groups.join_delay", \.kafka.groupJoinDelay, in: 0...300_000,
             isEndless: false,
             about: """
-                How long an empty group waits for further members before its first generation, \
-                so that those who are started together share one rebalance.
+                How long an empty group waits for more members before its first rebalance, so that \
+                consumers started together need only one.
                 """),
         .count(
             "kafka.groups.members", \.kafka.groupMembers, in: 1...100_000,
-            about: "Members of one consumer group. One that comes beyond is refused."),
+            about: "Maximum number of members in a consumer group. Additional members are rejected."
+        ),
         .milliseconds(
             "kafka.groups.offset_retention", \.kafka.offsetRetention,
             in: 60_000...(3650 * 86_400_000), isEndless: true,
             about: """
-                How long the committed offsets of a group without members are kept; -1 for as \
-                long as their topic.
+                Retention time for the committed offsets of an empty group; -1 keeps them until \
+                their topic is deleted.
                 """
         ).shared,
         .milliseconds(
             "kafka.transactions.timeout_max", \.kafka.transactionTimeoutMax, in: 1000...86_400_000,
             isEndless: false,
             about: """
-                The longest `transaction.timeout.ms` that a producer may ask for. An open transaction \
-                holds up the readers of committed records for that long.
+                Maximum `transaction.timeout.ms` that a producer may request. An open transaction \
+                can block read_committed consumers for this long.
                 """
         ).shared,
         .milliseconds(
@@ -101,8 +106,8 @@ extension SettingsTable {
         .count(
             "kafka.transactions.ids", \.kafka.transactionalIDs, in: 1...10_000_000,
             about: """
-                Transactional ids of one coordinator; a cluster has eight coordinators, a standalone \
-                server one. A producer with a further id is refused.
+                Maximum number of transactional ids per coordinator. A cluster has eight \
+                coordinators, a standalone server one. Producers with additional ids are rejected.
                 """
         ).shared,
     ]
@@ -127,65 +132,70 @@ extension SettingsTable {
         .size(
             "limits.record", \.limits.recordBytes, in: (1 << 10)...(64 << 20),
             about: """
-                The largest record or batch that a request may carry, whatever the topic allows. \
-                A message may have 64 KiB more. If limits.queue is less than the default, the \
+                Maximum size of a record or batch in a request, regardless of the topic's limit. A \
+                message may be 64 KiB larger. If limits.queue is less than the default, the \
                 default is limits.queue, but at least 4MiB.
                 """),
         .size(
             "limits.queue", \.limits.queueBytes, in: (1 << 16)...(4 << 30),
             about: """
-                Records that may wait to be written in one partition; producers beyond are slowed \
-                down or told to try again.
+                Maximum size of records queued for writing per partition. Above it, producers are \
+                throttled or receive a retriable error.
                 """),
         .count(
             "limits.streams", \.limits.streams, in: 1...65_536,
-            about: "Calls at a time on one connection."),
+            about: "Maximum number of concurrent calls per connection."),
         .count(
             "limits.connection.per_address", \.limits.connectionsPerAddress, in: 1...1_000_000,
             about: """
-                Connections at a time from one address, which may be that of a whole network behind \
-                NAT. Those beyond are closed at once. Lower it where strangers can connect.
+                Maximum number of connections per IP address; clients behind NAT share one \
+                address. Additional connections are closed immediately. Lower it if untrusted \
+                clients can connect.
                 """
         ).reloaded,
         .count(
             "limits.connection.total", \.limits.connections, in: 1...1_000_000,
-            about: "Connections at a time. Those beyond are closed at once."
+            about: "Maximum number of connections. Additional connections are closed immediately."
         ).reloaded,
         .duration(
             "limits.connection.idle", \.limits.connectionIdle,
             in: .seconds(1)...(.seconds(30 * 86_400)),
-            about: "How long a connection may stay without a call."),
+            about: "Idle timeout for connections without an active call."),
         .duration(
             "limits.connection.age", \.limits.connectionAge,
             in: .seconds(1)...(.seconds(30 * 86_400)),
             about: """
-                How long a connection may exist before the client is asked to open another, so \
-                that load spreads again.
+                Maximum age of a connection. The client is then asked to reconnect, which \
+                redistributes load.
                 """),
         .duration(
             "limits.connection.grace", \.limits.connectionGrace,
             in: .seconds(1)...(.seconds(86_400)),
             about: """
-                How long calls may go on once the client was asked. Those that are left then end with \
-                UNAVAILABLE, and clients of Cordwood go on over another connection.
+                Grace period for active calls after the client is asked to reconnect. Remaining \
+                calls then fail with UNAVAILABLE, and Cordwood clients resume on another \
+                connection.
                 """),
         .duration(
             "limits.handshake", \.limits.handshake, in: .milliseconds(10)...(.seconds(600)),
-            about: "How long a new connection may take until it speaks HTTP/2."),
+            about: "Timeout for a new connection to complete the HTTP/2 handshake."),
         .duration(
             "limits.keepalive.time", \.limits.keepaliveTime,
             in: .milliseconds(100)...(.seconds(86_400)),
-            about: "Silence of a client after which it is asked whether it is still there."),
+            about: "Period of client inactivity after which the server sends a keepalive ping."),
         .duration(
             "limits.keepalive.timeout", \.limits.keepaliveTimeout,
             in: .milliseconds(100)...(.seconds(3600)),
-            about: "How long the client may take to answer that before it is taken as gone."),
+            about: """
+                How long the server waits for the response to a keepalive ping before it closes \
+                the connection.
+                """),
         .duration(
             "limits.keepalive.client_min", \.limits.clientPingInterval,
             in: .zero...(.seconds(86_400)),
             about: """
-                The shortest time between keepalive pings of a client without calls. One that \
-                pings more often is disconnected.
+                Minimum interval between keepalive pings from a client without active calls. \
+                Clients that ping more often are disconnected.
                 """),
     ]
 }

@@ -22,18 +22,19 @@ extension SettingsTable {
             .listener(
                 "\(prefix).address", \.listen[named: name].address,
                 about: """
-                    Where a further Kafka listener accepts clients, who are told the listener of that \
-                    name on every server. NAME is \(listenerNameRange); a variable has _ for -. A server \
-                    has at most \(NamedListener.countMax), and a cluster needs feature level \
-                    \(ClusterState.listenersLevel). Addresses other than loopback need TLS, or \
+                    Listen address of an additional Kafka listener. Its clients receive each \
+                    server's address for the listener of the same name. NAME is \
+                    \(listenerNameRange); environment variables use _ for -. A server can have at \
+                    most \(NamedListener.countMax), and a cluster requires feature level \
+                    \(ClusterState.listenersLevel). Non-loopback addresses require TLS or \
                     insecure_allow_plaintext.
                     """),
             .text(
                 "\(prefix).advertise", \.listen[named: name].advertise,
-                range: "host:port, or nothing",
+                range: "host:port, or empty",
                 about: """
-                    The address that clients of this listener are told for this server. Nothing for \
-                    the address listened on.
+                    Address advertised to clients of this listener. If empty, the listen address \
+                    is used.
                     """,
                 isValid: {
                     $0.isEmpty || $0.utf8.count <= advertisedBytesMax && ListenAddress($0) != nil
@@ -41,20 +42,21 @@ extension SettingsTable {
             .choice(
                 "\(prefix).tls.mode", \.listen[named: name].tls.mode,
                 about: """
-                    tls.mode of this listener; auto stands for that of the default Kafka port. All \
-                    listeners use tls.cert, tls.key and tls.ca.
+                    tls.mode for this listener; auto inherits the value of the default Kafka port. \
+                    All listeners use tls.cert, tls.key and tls.ca.
                     """),
             .choice(
                 "\(prefix).tls.client_auth", \.listen[named: name].tls.clientAuthentication,
                 about: """
-                    tls.client_auth of this listener; auto stands for that of the default Kafka port.
+                    tls.client_auth for this listener; auto inherits the value of the default \
+                    Kafka port.
                     """),
             SettingDefinition(
                 "\(prefix).sasl.mechanisms", \.listen[named: name].saslMechanisms,
-                range: "some of \(text(of: SaslMechanism.allCases)), or none, or auto",
+                range: "any of \(text(of: SaslMechanism.allCases)), or none, or auto",
                 about: """
-                    How clients of this listener log in; auto stands for kafka.sasl.mechanisms. With \
-                    none or an empty list they do not log in. A change is for new connections.
+                    SASL mechanisms for this listener; auto inherits kafka.sasl.mechanisms, and \
+                    none or an empty list disables SASL. Changes apply to new connections.
                     """,
                 takesList: true,
                 render: { (list: [SaslMechanism]?) -> String in

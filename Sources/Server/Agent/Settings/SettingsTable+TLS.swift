@@ -6,26 +6,27 @@ extension SettingsTable {
         .path(
             "tls.cert", \.tls.certificate, isOptional: true,
             about: """
-                The server's certificate in PEM form, followed by the authorities between it and the \
-                root, if there are any. With it and tls.key, gRPC and Kafka clients connect with TLS \
-                1.2 or 1.3. The files of TLS are read again every 10 seconds and at SIGHUP: new \
-                connections use what has changed, open ones stay. An expired or otherwise unusable \
+                Server certificate in PEM format, followed by any intermediate CA certificates. \
+                Together with tls.key it enables TLS 1.2 and 1.3 for gRPC and Kafka clients. TLS \
+                files are reloaded every 10 seconds and on SIGHUP; changes apply to new \
+                connections, and existing ones stay open. An expired or otherwise unusable \
                 certificate does not replace a valid one.
                 """),
         .path(
             "tls.key", \.tls.key, isOptional: true,
-            about: "The private key of the certificate in PEM form, without a password."),
+            about: "Unencrypted private key of the certificate, in PEM format."),
         .path(
             "tls.ca", \.tls.authorities, isOptional: true,
             about: """
-                The authorities that sign the certificates of clients and other servers, in PEM form. Several may be \
-                in the file, such as an old one and its successor.
+                CA certificates in PEM format, used to verify clients and other servers. The file \
+                may contain several, for example during a CA rotation.
                 """),
         .choice(
             "tls.client_auth", \.tls.clientAuthentication,
             about: """
-                Whether a client must show a certificate that tls.ca has signed: auto requires one \
-                where tls.ca is set. With optional a client may have none, but not an invalid one.
+                Whether clients must present a certificate signed by tls.ca; auto requires one if \
+                tls.ca is set. With optional, clients may omit the certificate, but an invalid one \
+                is rejected.
                 """),
         .choice(
             "tls.principal", \.tls.principal,
@@ -42,11 +43,11 @@ extension SettingsTable {
                 for old clients: anyone who later obtains the server's key can decrypt such connections.
                 """),
         SettingDefinition(
-            "tls.servers", \.tls.servers, range: "names, several with commas between, or nothing",
+            "tls.servers", \.tls.servers, range: "a comma-separated list of names, or empty",
             about: """
-                The names in the certificates of the cluster's servers, each a spiffe:// address or a \
-                common name. A * at the end stands for the node.id of each. Nothing stands for names \
-                like the own one: spiffe://DOMAIN/server/*, or the same common name.
+                Certificate identities of the cluster's servers, each a spiffe:// URI or a common \
+                name. A trailing * matches the server's node.id. If empty, the identity is derived \
+                from this server's certificate: spiffe://DOMAIN/server/*, or the same common name.
                 """,
             takesList: true, render: { $0.joined(separator: ", ") },
             parse: { text in
@@ -59,24 +60,25 @@ extension SettingsTable {
         .choice(
             "tls.mode", \.tls.mode,
             about: """
-                Whether the ports for clients and for the other servers take TLS: auto requires it where \
-                tls.cert is set. With optional the same ports take plaintext as well, so that clients \
-                and servers can change one by one.
+                TLS mode of the client and peer ports; auto requires TLS if tls.cert is set. With \
+                optional, the same ports also accept plaintext, so clients and servers can migrate \
+                one at a time.
                 """),
         .choice(
             "tls.grpc.mode", \.tls.grpc.mode,
             about: """
-                tls.mode of the gRPC port, where it differs; auto stands for the same. In a cluster the \
-                other servers connect to it too, so either both have TLS or none.
+                Overrides tls.mode for the gRPC port; auto inherits it. Other servers also connect \
+                to this port, so a cluster needs TLS on both the gRPC and peer ports, or on \
+                neither.
                 """),
         .choice(
             "tls.grpc.client_auth", \.tls.grpc.clientAuthentication,
-            about: "tls.client_auth of the gRPC port, where it differs; auto stands for the same."),
+            about: "Overrides tls.client_auth for the gRPC port; auto inherits it."),
         .choice(
             "tls.kafka.mode", \.tls.kafka.mode,
-            about: "tls.mode of the Kafka port, where it differs; auto stands for the same."),
+            about: "Overrides tls.mode for the Kafka port; auto inherits it."),
         .choice(
             "tls.kafka.client_auth", \.tls.kafka.clientAuthentication,
-            about: "tls.client_auth of the Kafka port, where it differs; auto stands for the same."),
+            about: "Overrides tls.client_auth for the Kafka port; auto inherits it."),
     ]
 }

@@ -5,11 +5,11 @@ extension SettingsTable {
     static let telemetry: [SettingDefinition] = [
         SettingDefinition(
             "telemetry.otlp.endpoint", \.telemetry.endpoint,
-            range: "http://host:port or https://host:port, with or without a path, or nothing",
+            range: "http://host:port or https://host:port, with an optional path, or empty",
             about: """
-                The collector that gets the spans of traced requests, over OpenTelemetry's protocol. \
-                Without a path, /v1/traces is added for HTTP. With nothing, no span leaves the server. \
-                OTEL_EXPORTER_OTLP_ENDPOINT works as well.
+                OpenTelemetry (OTLP) collector to which spans are exported. For HTTP, the default \
+                path is /v1/traces. If empty, spans are not exported. OTEL_EXPORTER_OTLP_ENDPOINT \
+                is also supported.
                 """,
             render: { $0?.text ?? "" },
             parse: { text in
@@ -17,33 +17,33 @@ extension SettingsTable {
             }),
         .choice(
             "telemetry.otlp.protocol", \.telemetry.protocol,
-            about: "How spans are sent. Collectors take gRPC at port 4317 and HTTP at 4318."),
+            about: "Export protocol. Collectors accept gRPC on port 4317 and HTTP on port 4318."),
         .path(
             "telemetry.otlp.headers.file", \.telemetry.headersFile, isOptional: true,
             about: """
-                A file with headers for the collector, such as a token: one `name: value` a line. Only \
-                the server's user and group may read it.
+                File with headers to send to the collector, such as a token: one `name: value` per \
+                line. It must be readable only by the server's user and group.
                 """),
         .path(
             "telemetry.otlp.ca", \.telemetry.authorities, isOptional: true,
             about: """
-                The certificates, as PEM, of the authorities that the collector's certificate must come \
-                from. With nothing, those that the machine trusts.
+                CA certificates in PEM format, used to verify the collector. If empty, the system \
+                trust store is used.
                 """),
         SettingDefinition(
             "telemetry.ratio", \.telemetry.ratio, range: "number, 0 to 1",
             about: """
-                The share of requests that are traced if no caller has decided on it: 0.01 is one in a \
-                hundred. Calls that their caller traces are traced here too, up to 100 a second, and so \
-                are errors of the server.
+                Sampling ratio for requests without a sampling decision from the caller: 0.01 is \
+                1%. Requests sampled by the caller are also traced, up to 100 per second, as are \
+                server errors.
                 """,
             render: { "\($0)" },
             parse: { Double($0).flatMap { (0...1).contains($0) ? $0 : nil } }),
         .choice(
             "telemetry.user_id", \.telemetry.userID,
             about: """
-                How spans name the user behind a request: as authenticated, as a hash with the cluster's \
-                keys, or not at all.
+                How spans identify the user: by the authenticated name, by a hash keyed with the \
+                cluster's keys, or not at all.
                 """),
     ]
 }

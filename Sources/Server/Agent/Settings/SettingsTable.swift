@@ -45,28 +45,28 @@ enum SettingsTable {
         .text(
             "node.id", \.nodeID, range: "1 to 64 characters of A-Z a-z 0-9 . _ -",
             about: """
-                The node's name in logs, in answers and among the members of its cluster. Give each \
-                node of yours its own: of two with one name, the later one is not let in.
+                Name of the server in logs, responses and the member list. It must be unique in \
+                the cluster: a second server with the same name is rejected.
                 """,
             isValid: isName),
         .text(
-            "node.rack", \.rack, range: "up to 64 characters of A-Z a-z 0-9 . _ -, or nothing",
+            "node.rack", \.rack, range: "up to 64 characters of A-Z a-z 0-9 . _ -, or empty",
             about: """
-                The rack or zone that the node stands in. Replicas of a partition are spread over \
-                as many as there are.
+                Rack or availability zone of the server. The replicas of a partition are spread \
+                over as many racks as possible.
                 """,
             isValid: { $0.isEmpty || isName($0) }),
         .path(
             "data_dir", \.dataDirectory, isOptional: false,
             about: """
-                The directory that holds everything the node keeps. It is made if it is missing, \
-                and used by one server at a time. Put it on a disk of its own if you can.
+                Directory for all of the server's data. It is created if missing, and only one \
+                server can use it at a time. A dedicated disk is recommended.
                 """),
         .text(
             "book.topic", \.bookTopic, range: "a topic name",
             about: """
-                The topic whose first partition log.v1.Log serves. It is created at the start \
-                if it is missing.
+                Topic whose first partition is served by log.v1.Log. It is created at startup if \
+                missing.
                 """,
             isValid: {
                 (1...249).contains($0.utf8.count) && $0 != "." && $0 != ".."
@@ -80,75 +80,75 @@ enum SettingsTable {
             "listen.grpc.address", \.listen.grpcAddress,
             range: "host:port, [IPv6]:port or :port, port 0 to 65535",
             about: """
-                Where gRPC listens. Port 0 takes one that is free. Addresses other than loopback \
-                need TLS, or insecure_allow_plaintext.
+                Listen address for gRPC. Port 0 selects a free port. Non-loopback addresses \
+                require TLS or insecure_allow_plaintext.
                 """,
             render: \.description, parse: ListenAddress.init(listening:)),
         .text(
-            "listen.grpc.advertise", \.listen.grpcAdvertise, range: "host:port, or nothing",
+            "listen.grpc.advertise", \.listen.grpcAdvertise, range: "host:port, or empty",
             about: """
-                What GetServers tells clients to connect to. Needed where they reach the node \
-                under another address than it listens on. Nothing for the address listened on.
+                gRPC address advertised to clients by GetServers. Set it if clients cannot connect \
+                to the listen address. If empty, the listen address is used.
                 """,
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
         .listener(
             "listen.kafka.address", \.listen.kafkaAddress,
             about: """
-                Where Kafka clients connect. Port 0 takes one that is free; none turns it off. \
-                Addresses other than loopback need TLS, or insecure_allow_plaintext.
+                Listen address for Kafka clients. Port 0 selects a free port; none disables the \
+                listener. Non-loopback addresses require TLS or insecure_allow_plaintext.
                 """),
         .text(
-            "listen.kafka.advertise", \.listen.kafkaAdvertise, range: "host:port, or nothing",
+            "listen.kafka.advertise", \.listen.kafkaAdvertise, range: "host:port, or empty",
             about: """
-                What Kafka clients are told to connect to. Nothing tells each the address that \
-                it has reached, which is right unless something between translates addresses, \
-                such as a published port of a container.
+                Address advertised to Kafka clients. If empty, each client receives the local \
+                address of its connection. Set it when addresses are translated, as with a \
+                published container port.
                 """,
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
         .listener(
             "listen.admin.address", \.listen.adminAddress,
             about: """
-                Where the console, the metrics and the probes are, over HTTP. Port 0 takes one that is \
-                free; none turns it off. Addresses other than loopback need TLS, or \
-                insecure_allow_plaintext. A server that cannot have the address logs an error, and \
-                works without it.
+                HTTP listen address for the console, metrics and health probes. Port 0 selects a \
+                free port; none disables the listener. Non-loopback addresses require TLS or \
+                insecure_allow_plaintext. If the address cannot be bound, the server logs an error \
+                and runs without it.
                 """),
         .text(
-            "listen.admin.advertise", \.listen.adminAdvertise, range: "a host name, or nothing",
+            "listen.admin.advertise", \.listen.adminAdvertise, range: "a host name, or empty",
             about: """
-                A name under which browsers reach listen.admin.address, such as that of a proxy. \
-                Addresses, localhost and the names in the certificate always work.
+                Additional host name by which browsers reach listen.admin.address, such as a \
+                proxy's. IP addresses, localhost and the names in the certificate are always \
+                accepted.
                 """,
             isValid: { $0.utf8.allSatisfy(isNameByte) }),
         .listener(
             "listen.peers.address", \.listen.peersAddress,
             about: """
-                Where the other servers of the cluster connect, for replication. Port 0 takes one \
-                that is free. With none the server works alone. Addresses other than loopback need \
-                the keys of gossip, or insecure_allow_plaintext.
+                Listen address for replication between servers. Port 0 selects a free port; none \
+                runs a standalone server. Non-loopback addresses require gossip keys or \
+                insecure_allow_plaintext.
                 """),
         .text(
-            "listen.peers.advertise", \.listen.peersAdvertise, range: "host:port, or nothing",
-            about: """
-                Where the other servers are told to connect. Nothing for the address listened on.
-                """,
+            "listen.peers.advertise", \.listen.peersAdvertise, range: "host:port, or empty",
+            about:
+                "Peer address advertised to other servers. If empty, the listen address is used.",
             isValid: { $0.isEmpty || ListenAddress($0) != nil }),
         .threads(
             "listen.threads", \.listen.threads, atMost: 64,
             about: """
-                Threads that own connections; auto is half the cores, from 2 to 16. More help only \
-                where many clients keep these busy; each costs memory.
+                Number of network threads; auto is half the cores, from 2 to 16. More threads use \
+                more memory, and help only if clients saturate the existing ones.
                 """),
         .toggle(
             "insecure_allow_plaintext", \.listen.insecureAllowPlaintext,
             about: """
-                Serve without TLS on addresses that other machines can reach, and gossip there \
-                without keys. Whoever reaches the ports can then read, write and delete everything.
+                Allow connections without TLS, and unencrypted gossip, on non-loopback addresses. \
+                Anyone who can reach the ports can then read, write and delete all data.
                 """),
     ]
 
     private static let clusterDefault = """
-        A cluster records this default when it is founded; after that only `cordwood topic defaults` \
+        A cluster stores this default at bootstrap; after that, only `cordwood topic defaults` \
         changes it.
         """
 
@@ -157,7 +157,7 @@ enum SettingsTable {
             .count(
                 partitionsKey, \.partitionCountDefault, in: 1...1024,
                 about:
-                    "Partitions of a topic whose creator does not say how many. \(clusterDefault)")
+                    "Default number of partitions for new topics. \(clusterDefault)")
         ]
         + TopicSettingDefinition.all.filter { $0.role == .configurable }.map {
             SettingDefinition(defaultOf: $0, key: topicPrefix + $0.name, note: clusterDefault)
@@ -166,28 +166,28 @@ enum SettingsTable {
     private static let disk: [SettingDefinition] = [
         .size(
             "disk.low", \.disk.lowBytes, in: 0...(1 << 60),
-            about: "Free space under which a warning is logged."),
+            about: "Free disk space below which a warning is logged."),
         .size(
             "disk.critical", \.disk.criticalBytes, in: 0...(1 << 60),
             about: """
-                Free space under which records are refused; reads go on. Writes resume by \
-                themselves when there is room.
+                Free disk space below which writes are rejected; reads continue. Writes resume \
+                automatically when space is available.
                 """),
         .size(
             "disk.reserve", \.disk.reserveBytes, in: 0...(1 << 40),
             about: """
-                Space that is taken beforehand and given up when the disk is full, so that logs \
-                can still be closed and retention can work.
+                Disk space that is preallocated, and released when the disk is full so that logs \
+                can still be closed and retention can run.
                 """),
         .size(
             "disk.scrub", \.disk.scrubBytes, in: 0...(1 << 40),
             about: """
-                How much of the segments is read each second in search of damage; 0 to \
-                leave that to the readers.
+                Bytes per second that the background scrubber reads to detect corrupt segments. \
+                With 0, corruption is detected only on reads.
                 """),
         .toggle(
             "disk.verify_reads", \.disk.verifiesReads,
-            about: "Whether each batch that is read is checked against its checksum."),
+            about: "Whether to verify the checksum of each batch that is read."),
         SettingDefinition(
             "wal.size", \.disk.walBytes, range: "size, 4MiB to 1GiB, or 0",
             about: """
@@ -202,13 +202,13 @@ enum SettingsTable {
         .size(
             "compaction.memory", \.compaction.memoryBytes, in: (64 << 10)...(64 << 30),
             about: """
-                The memory of a pass. A quarter, at most 24 MiB, is left for its buffers, which need \
-                about 16 MiB. The rest is for the table of keys, which takes 23 bytes a key. More \
-                new keys than fit take several passes.
+                Memory for a compaction pass. A quarter, at most 24 MiB, is reserved for buffers, \
+                which need about 16 MiB. The rest holds the key table, at 23 bytes per key. If the \
+                new keys do not fit, compaction takes several passes.
                 """),
         .size(
             "compaction.rate", \.compaction.bytesPerSecond, in: 0...(1 << 40),
-            about: "How much compaction reads and writes each second; 0 for no limit."),
+            about: "Maximum bytes per second that compaction reads and writes; 0 for no limit."),
         .duration(
             "compaction.interval", \.compaction.interval, in: .milliseconds(100)...(.seconds(3600)),
             about: "How often the server looks for partitions to compact."),
@@ -218,24 +218,21 @@ enum SettingsTable {
         SettingDefinition(
             "log.level", \.log.level,
             range: "one of \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))",
-            about: "The least level that is logged. warn, err and fatal are accepted too.",
+            about: "Minimum log level. warn, err and fatal are also accepted.",
             render: \.rawValue, parse: Logger.Level.init(settingText:)
         ).reloaded,
         .choice(
             "log.format", \.log.format,
-            about: "The form of log lines: auto is text on a terminal and JSON elsewhere."),
+            about: "Log format; auto is text on a terminal and JSON otherwise."),
         .toggle(
             "log.requests", \.log.hasRequests,
-            about: """
-                Whether each request of a client has a line in the log, with its time, its client and \
-                its error.
-                """
+            about: "Whether to log every client request, with its duration, client and error."
         ).reloaded,
         .threads(
             "log.shards", \.disk.shardCount, atMost: 8,
             about: """
-                Threads that append to and replicate partitions; auto is half the cores, from 1 to 8. \
-                It may differ between servers and between starts.
+                Number of threads that append to and replicate partitions; auto is half the cores, \
+                from 1 to 8. It may differ between servers and across restarts.
                 """),
     ]
 
@@ -243,9 +240,9 @@ enum SettingsTable {
         .toggle(
             "metrics.public", \.areMetricsPublic,
             about: """
-                Whether everybody who reaches listen.admin.address may read /metrics. The names of \
-                topics and groups are then left out. Otherwise that takes the right DESCRIBE on the \
-                cluster.
+                Whether anyone who can reach listen.admin.address may read /metrics, with topic \
+                and group names omitted. Otherwise /metrics requires the DESCRIBE permission on \
+                the cluster.
                 """)
     ]
 
@@ -253,16 +250,16 @@ enum SettingsTable {
         .duration(
             "shutdown.grace", \.shutdownGrace, in: .seconds(1)...(.seconds(3600)),
             about: """
-                How long a stop may take. Streams are ended at once and calls may finish; what \
-                is left after four fifths of the time is cut, and the rest is for closing the logs.
+                Timeout for a graceful shutdown. Streams are closed immediately. Other calls are \
+                cancelled after 80% of the timeout; the rest is reserved for closing the logs.
                 """
         ).reloaded,
         .duration(
             "shutdown.wait", \.shutdownWait, in: .zero...(.seconds(86_400)),
             about: """
-                How long a server keeps serving after SIGTERM while its stop would leave a partition or \
-                the metadata without an in-sync majority. shutdown.grace begins afterwards. A second \
-                signal ends the wait. With 0 the server stops at once.
+                How long a server keeps serving after SIGTERM while stopping would leave a \
+                partition or the metadata without an in-sync majority. shutdown.grace begins \
+                afterwards. A second signal ends the wait. With 0, shutdown begins immediately.
                 """),
     ]
 

@@ -104,7 +104,8 @@ public struct StartCheck: Sendable {
         {
             faults.append(
                 Fault(
-                    .invalidValue, "gossip.keyring: there is no directory \(Self.parent(of: path))",
+                    .invalidValue,
+                    "gossip.keyring: directory \(Self.parent(of: path)) does not exist",
                     hint: "Create it, or keep the keyring in the data directory."))
         }
     }
