@@ -33,21 +33,21 @@ public struct CertificateAuthority: Sendable {
         do {
             self.certificate = try Certificate(pemEncoded: certificate)
         } catch {
-            throw Fault(.inputUnreadable, "the CA's certificate is unreadable: \(error)")
+            throw Fault(.inputUnreadable, "cannot parse the CA certificate: \(error)")
         }
         do {
             self.key = try Certificate.PrivateKey(pemEncoded: key)
         } catch {
             // The parser's error could quote the key.
             throw Fault(
-                .inputUnreadable, "the CA's key is unreadable: it must be in PEM, not encrypted")
+                .inputUnreadable, "cannot parse the CA key: it must be unencrypted PEM")
         }
         guard self.key.publicKey == self.certificate.publicKey else {
-            throw Fault(.inputUnreadable, "the CA's certificate belongs to another key")
+            throw Fault(.inputUnreadable, "the CA certificate does not match the key")
         }
         guard case .isCertificateAuthority? = try? self.certificate.extensions.basicConstraints
         else {
-            throw Fault(.inputUnreadable, "the certificate is not that of a CA")
+            throw Fault(.inputUnreadable, "the certificate is not a CA certificate")
         }
     }
 
@@ -83,7 +83,7 @@ public struct CertificateAuthority: Sendable {
         guard start < certificate.notValidAfter else {
             throw Fault(
                 .invalidArgument, "the CA's certificate has expired",
-                hint: "Create another one: cordwood cert ca --replace")
+                hint: "Create a new CA: cordwood cert ca --replace")
         }
         let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         return try Self.encoding { () throws in
@@ -112,12 +112,12 @@ public struct CertificateAuthority: Sendable {
         else {
             throw Fault(
                 .invalidArgument,
-                "the name of a certificate has 1 to \(nameLengthMax) characters, on one line")
+                "a certificate name must be 1 to \(nameLengthMax) characters on one line")
         }
         do {
             return try DistinguishedName { CommonName(name) }
         } catch {
-            throw Fault(.invalidArgument, "the certificate cannot have this name: \(error)")
+            throw Fault(.invalidArgument, "invalid certificate name: \(error)")
         }
     }
 
@@ -125,7 +125,8 @@ public struct CertificateAuthority: Sendable {
         days: Int, now: Timestamp
     ) throws(Fault) -> (start: Date, end: Date) {
         guard (1...daysMax).contains(days) else {
-            throw Fault(.invalidArgument, "a certificate lasts 1 to \(daysMax) days, not \(days)")
+            throw Fault(
+                .invalidArgument, "certificate validity must be 1 to \(daysMax) days, not \(days)")
         }
         return (
             now.advanced(by: -clockDifference).date, now.advanced(by: Int64(days) * day).date
@@ -141,7 +142,7 @@ public struct CertificateAuthority: Sendable {
                 certificate: try certificate.serializeAsPEM().pemString + "\n",
                 key: try key.serializeAsPEM().pemString + "\n")
         } catch {
-            throw Fault(.internalError, "the certificate cannot be made: \(error)")
+            throw Fault(.internalError, "cannot create the certificate: \(error)")
         }
     }
 }

@@ -55,8 +55,8 @@ extension DecodedCertificate {
     static func all(in text: String) throws(Fault) -> [DecodedCertificate] {
         guard text.contains("-----BEGIN CERTIFICATE-----") else {
             throw Fault(
-                .inputUnreadable, "there is no certificate in PEM",
-                hint: "Convert others with: openssl x509 -inform der -in FILE")
+                .inputUnreadable, "no PEM certificate found",
+                hint: "Convert a DER file with: openssl x509 -inform der -in FILE")
         }
         do {
             return try all(inPEM: Array(text.utf8))

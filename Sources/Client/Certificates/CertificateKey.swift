@@ -42,14 +42,14 @@ public struct CertificateKey: Sendable, Equatable {
         guard !details.isAuthority else {
             throw Fault(
                 .inputUnreadable,
-                "this is the certificate of an authority, and no client or server uses its key",
-                hint: "To refuse all its certificates, remove it from the files of tls.ca.")
+                "this is a CA certificate; no client or server uses its key",
+                hint: "To reject all certificates that it issued, remove it from the tls.ca files.")
         }
         name = details.name
         do {
             fingerprint = try KeyFingerprint.ofCertificate(certificate.der)
         } catch {
-            throw Fault(.inputUnreadable, "the certificate has a key of an unknown kind")
+            throw Fault(.inputUnreadable, "the certificate has an unsupported key type")
         }
     }
 }

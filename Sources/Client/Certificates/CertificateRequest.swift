@@ -40,7 +40,7 @@ public struct CertificateRequest: Sendable {
             guard uri.utf8.allSatisfy({ (0x21...0x7e).contains($0) }), uri.contains("://") else {
                 throw Fault(
                     .invalidArgument, "a URI is missing or malformed",
-                    hint: "Give one such as spiffe://example.org/orders")
+                    hint: "Specify a URI such as spiffe://example.org/orders")
             }
             names.append(.uniformResourceIdentifier(uri))
         }
@@ -66,7 +66,7 @@ public struct CertificateRequest: Sendable {
         guard isName, host.utf8.count <= 253 else {
             throw Fault(
                 .invalidArgument, "'\(host)' is neither a host name nor an IP address",
-                hint: "Give it without scheme and port, such as db1.example.org or 10.0.0.7")
+                hint: "Omit the scheme and port, as in db1.example.org or 10.0.0.7")
         }
         return .dnsName(host)
     }

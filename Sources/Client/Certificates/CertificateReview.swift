@@ -48,7 +48,7 @@ public struct CertificateReview: Sendable {
             throw Fault(.unexpectedAnswer, "the server's certificate is malformed: \(error)")
         }
         guard let leaf = chain.first else {
-            throw Fault(.unexpectedAnswer, "the server has shown no certificate")
+            throw Fault(.unexpectedAnswer, "the server presented no certificate")
         }
         certificate = CertificateDetails(leaf)
         let trusted: [DecodedCertificate] =
@@ -63,11 +63,11 @@ public struct CertificateReview: Sendable {
     }
 
     private mutating func judgeTime(_ verifier: CertificateVerifier, _ now: Int) {
-        let clock = "correct the clock here, or that on which it was issued"
+        let clock = "check the clocks of this machine and of the issuing machine"
         for certificate in chain {
             let name = certificate.subject.commonName
             if now > certificate.notAfter {
-                add(.time, "the certificate of \(name) has expired", "issue another one")
+                add(.time, "the certificate of \(name) has expired", "issue a new certificate")
             } else if now < certificate.notBefore {
                 add(.time, "the certificate of \(name) is not valid yet", clock)
             }
@@ -87,8 +87,8 @@ public struct CertificateReview: Sendable {
         let names =
             certificate.names.isEmpty ? "no host" : certificate.names.joined(separator: ", ")
         add(
-            .name, "the certificate is not for \(host); it names \(names)",
-            "connect to a name that it has, or issue one that names \(host) too")
+            .name, "the certificate is not valid for \(host); it is valid for \(names)",
+            "connect using a name in the certificate, or reissue it to include \(host)")
     }
 
     private mutating func judgePurpose(_ verifier: CertificateVerifier) {
@@ -113,14 +113,17 @@ public struct CertificateReview: Sendable {
             return
         }
         guard failure.kind == .untrusted else {
-            return add(.chain, failure.text(about: "the certificate"), "issue another one")
+            return add(.chain, failure.text(about: "the certificate"), "issue a new certificate")
         }
         let issuer = chain.last?.issuer.commonName ?? certificate.issuer
         add(
-            .chain, "no trusted CA has issued the certificate; it comes from \(issuer)",
+            .chain, "the certificate was issued by an untrusted CA: \(issuer)",
             isOfSystem
-                ? "name the CA's certificate with --ca, and in the settings of clients"
-                : "use the certificate of the CA that issued it, or let the server send those between"
+                ? "specify the CA certificate with --ca, and in the client configuration"
+                : """
+                use the issuing CA's certificate, or configure the server to send the \
+                intermediate certificates
+                """
         )
     }
 

@@ -49,7 +49,7 @@ public struct ServerCertificates: Sendable {
                 }
                 .connect(host: host, port: port).get()
             let timer = eventLoop.scheduleTask(in: limit) {
-                shown.fail(Fault(.deadlineExceeded, "\(host):\(port) does not answer in time"))
+                shown.fail(Fault(.deadlineExceeded, "the connection to \(host):\(port) timed out"))
             }
             defer {
                 timer.cancel()
@@ -70,7 +70,9 @@ public struct ServerCertificates: Sendable {
 
     private static func reason(_ error: any Error) -> String {
         guard let error = error as? NIOConnectionError else { return "\(error)" }
-        guard let first = error.connectionErrors.first?.error else { return "its name is unknown" }
+        guard let first = error.connectionErrors.first?.error else {
+            return "cannot resolve the host name"
+        }
         return (first as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(first)"
     }
 }
@@ -94,7 +96,7 @@ private final class EndHandler: ChannelInboundHandler {
     private func end() {
         shown.fail(
             Fault(
-                .unexpectedAnswer, "the server does not speak TLS on this port",
+                .unexpectedAnswer, "the server does not accept TLS on this port",
                 hint: "See `tls.mode` in its settings, or use the port of another protocol"))
     }
 }

@@ -9,13 +9,13 @@ internal import Faults
 /// `cordwood acl`.
 struct AclCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "acl", abstract: "See and change who may do what.",
+        commandName: "acl", abstract: "Manage access rules (ACLs).",
         discussion: examples(
             "cordwood acl allow bob read --topic orders --group billing",
             "cordwood acl check bob write --topic orders",
             """
-            The rules are Kafka's ACLs: any rule that denies wins, and what no rule allows is refused. \
-            They decide once the mode is "enforce".
+            Access rules are Kafka ACLs: deny rules take precedence, and requests that no rule \
+            allows are denied. Rules are enforced only in "enforce" mode.
             """),
         subcommands: [
             AclAllowCommand.self, AclDenyCommand.self, AclListCommand.self, AclRemoveCommand.self,
@@ -46,7 +46,7 @@ struct AclAllowCommand: Verb {
 /// `cordwood acl deny`.
 struct AclDenyCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "deny", abstract: "Deny operations on resources, whatever else allows them.",
+        commandName: "deny", abstract: "Deny operations on resources, overriding any allow rule.",
         usage: "cordwood acl deny PRINCIPAL OPERATIONS RESOURCES [--from HOST] [options]",
         discussion: examples(
             "cordwood acl deny bob write --topic orders",
@@ -66,15 +66,14 @@ struct AclDenyCommand: Verb {
 /// The arguments of new rules.
 struct RuleOptions: ParsableArguments {
     static let explanation = """
-        PRINCIPAL is the name of a user or of a certificate, with or without Kafka's prefix User:. '*' \
-        is everybody, callers without a name included. \
-        OPERATIONS are read, write, create, delete, alter, describe, describe-configs, \
-        alter-configs, cluster-action, idempotent-write or all, separated by commas. To allow read, \
-        write, delete or alter is to allow describe as well. A name with * at its end stands for all \
-        names that begin like it.
+        PRINCIPAL is a user or certificate name, with or without Kafka's User: prefix. '*' matches \
+        all principals, including anonymous clients. OPERATIONS is a comma-separated list of read, \
+        write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, \
+        idempotent-write or all. Allowing read, write, delete or alter implies describe. A name \
+        ending in * is a prefix pattern.
         """
 
-    @Argument(help: "The user or certificate; * is everybody.")
+    @Argument(help: "The user or certificate name; * matches all.")
     var principal: String
 
     @Argument(help: "The operations, separated by commas.")
@@ -82,15 +81,15 @@ struct RuleOptions: ParsableArguments {
 
     @OptionGroup var resources: ResourceOptions
 
-    @Option(help: ArgumentHelp("Only from this address or network.", valueName: "host"))
+    @Option(help: ArgumentHelp("Restrict the rule to this address or network.", valueName: "host"))
     var from = "*"
 
     func rules(_ effect: AccessRule.Effect) throws(Fault) -> [AccessRule] {
         let resources = resources.patterns
         guard !resources.isEmpty else {
             throw Fault(
-                .invalidUsage, "no resource is named",
-                hint: "Give --topic, --group, --transactional-id or --cluster.")
+                .invalidUsage, "no resource specified",
+                hint: "Specify --topic, --group, --transactional-id or --cluster.")
         }
         var rules: [AccessRule] = []
         for word in operations.split(separator: ",", omittingEmptySubsequences: false) {
@@ -123,24 +122,26 @@ struct RuleOptions: ParsableArguments {
         for rule in added { session.console.say(AclText.line(rule)) }
         AclText.say(warnings, in: session)
         if added.contains(where: { $0.principal == AccessRule.everybody }) {
-            session.console.say("* is everybody, callers without a name included")
+            session.console.say("* matches all principals, including anonymous clients")
         }
         if mode != .enforce {
             session.console.say(
-                "the rules do not decide yet: their mode is \(mode.word); see cordwood acl mode")
+                """
+                access rules are not enforced: the ACL mode is \(mode.word); see cordwood acl mode
+                """)
         }
     }
 }
 
 /// The options that name resources.
 struct ResourceOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("A topic, or topics such as 'shop-*'.", valueName: "name"))
+    @Option(help: ArgumentHelp("A topic name, or a prefix such as 'shop-*'.", valueName: "name"))
     var topic: [String] = []
 
-    @Option(help: ArgumentHelp("A consumer group, or groups.", valueName: "name"))
+    @Option(help: ArgumentHelp("A consumer group name or prefix.", valueName: "name"))
     var group: [String] = []
 
-    @Option(help: ArgumentHelp("A transactional id, or several.", valueName: "name"))
+    @Option(help: ArgumentHelp("A transactional id or prefix.", valueName: "name"))
     var transactionalId: [String] = []
 
     @Flag(help: "The cluster itself.")
@@ -176,8 +177,9 @@ enum AclText {
     static func operation(_ word: String) throws(Fault) -> Operation {
         guard let operation = Operation(kafkaName: word) else {
             throw Fault(
-                .invalidUsage, "there is no operation \(Listing.printable(word))",
-                hint: "They are " + Operation.allCases.map(Self.word).joined(separator: ", ") + ".")
+                .invalidUsage, "unknown operation \(Listing.printable(word))",
+                hint: "Valid operations: "
+                    + Operation.allCases.map(Self.word).joined(separator: ", ") + ".")
         }
         return operation
     }

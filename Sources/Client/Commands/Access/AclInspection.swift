@@ -13,8 +13,8 @@ struct AclListCommand: Verb {
         discussion: examples(
             "cordwood acl list", "cordwood acl list --topic orders -o json",
             """
-            With PRINCIPAL, only the rules written for it are listed; with a resource, those that it is \
-            subject to.
+            With PRINCIPAL, lists only the rules for exactly that principal. With a resource, \
+            lists the rules that apply to it.
             """))
 
     @Argument(help: "The user or certificate.")
@@ -37,7 +37,7 @@ struct AclListCommand: Verb {
         try await session.output.write(
             Listing(rules.map(AclText.fields)).text(as: output.format))
         AclText.say(warnings, in: session)
-        if mode != .enforce { session.console.say("the rules' mode is \(mode.word)") }
+        if mode != .enforce { session.console.say("the ACL mode is \(mode.word)") }
     }
 }
 
@@ -49,8 +49,8 @@ struct AclRemoveCommand: Verb {
         discussion: examples(
             "cordwood acl remove bob write --topic orders", "cordwood acl remove bob",
             """
-            Removes the rules that were written with these words, whether they allow or deny: all rules \
-            of the principal if nothing else is given.
+            Removes the allow and deny rules that match the arguments exactly. With only \
+            PRINCIPAL, removes all rules of that principal.
             """))
 
     @Argument(help: "The user or certificate.")
@@ -91,19 +91,19 @@ struct AclRemoveCommand: Verb {
             return removed
         }
         for rule in removed { session.console.say("removed: " + AclText.line(rule)) }
-        if removed.isEmpty { session.console.say("there are no such rules") }
+        if removed.isEmpty { session.console.say("no matching rules") }
     }
 }
 
 /// `cordwood acl check`.
 struct AclCheckCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Say whether a request is allowed, and which rule decides.",
+        commandName: "check", abstract: "Check whether a request is allowed, and by which rule.",
         usage: "cordwood acl check PRINCIPAL OPERATION RESOURCES [--from HOST] [options]",
         discussion: examples(
             "cordwood acl check bob write --topic orders",
             "cordwood acl check bob read --topic orders --group billing --from 10.1.2.3",
-            "No rules apply to administrators; a warning says if auth.admins has the name."))
+            "Administrators bypass the rules; a warning is printed if the name is in auth.admins."))
 
     @Argument(help: "The user or certificate.")
     var principal: String
@@ -113,7 +113,7 @@ struct AclCheckCommand: Verb {
 
     @OptionGroup var resources: ResourceOptions
 
-    @Option(help: ArgumentHelp("The address that the request comes from.", valueName: "address"))
+    @Option(help: ArgumentHelp("The client address of the request.", valueName: "address"))
     var from = ""
 
     @OptionGroup var output: OutputOptions
@@ -123,8 +123,8 @@ struct AclCheckCommand: Verb {
         _ = try AclText.operation(operation)
         guard !resources.named.isEmpty else {
             throw Fault(
-                .invalidUsage, "no resource is named",
-                hint: "Give --topic, --group, --transactional-id or --cluster.")
+                .invalidUsage, "no resource specified",
+                hint: "Specify --topic, --group, --transactional-id or --cluster.")
         }
     }
 
@@ -149,7 +149,7 @@ struct AclCheckCommand: Verb {
         try await session.output.write(Listing(rows).text(as: output.format))
         AclText.say(warnings, in: session)
         if mode != .enforce {
-            session.console.say("the rules' mode is \(mode.word), so everything is allowed")
+            session.console.say("the ACL mode is \(mode.word), so all requests are allowed")
         }
     }
 }
@@ -157,13 +157,13 @@ struct AclCheckCommand: Verb {
 /// `cordwood acl mode`.
 struct AclModeCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "mode", abstract: "Show or set whether the access rules decide.",
+        commandName: "mode", abstract: "Show or set the enforcement mode of the access rules.",
         usage: "cordwood acl mode [off|watch|enforce] [options]",
         discussion: examples(
             "cordwood acl mode watch", "cordwood acl mode enforce",
             """
-            off: everything is allowed. watch: everything is allowed, and the servers' logs say what the \
-            rules would refuse. enforce: the rules decide.
+            off: allow all requests. watch: allow all requests, and log those that the rules would \
+            deny. enforce: enforce the rules.
             """))
 
     @Argument(help: "off, watch or enforce.")
@@ -174,7 +174,7 @@ struct AclModeCommand: Verb {
     func check() throws(Fault) {
         guard let mode, AccessRules.Mode(word: mode) == nil else { return }
         throw Fault(
-            .invalidUsage, "the mode is off, watch or enforce, not \(Listing.printable(mode))")
+            .invalidUsage, "the mode must be off, watch or enforce, not \(Listing.printable(mode))")
     }
 
     func perform(in session: Session) async throws {

@@ -8,12 +8,12 @@ internal import Faults
 /// `cordwood quota`.
 struct QuotaCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "quota", abstract: "Limit the traffic of clients.",
+        commandName: "quota", abstract: "Manage client quotas.",
         discussion: examples(
             "cordwood quota set --user bob --write 10MB", "cordwood quota list",
             """
-            A client that uses more is slowed down, and nothing is refused. Each server counts for \
-            itself: a client that uses three servers has the quota three times.
+            A client that exceeds its quota is throttled, not rejected. Quotas apply per server: a \
+            client of three servers can use three times its quota.
             """),
         subcommands: [QuotaSetCommand.self, QuotaListCommand.self, QuotaRemoveCommand.self])
 }
@@ -21,7 +21,7 @@ struct QuotaCommand: ParsableCommand {
 /// `cordwood quota set`.
 struct QuotaSetCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Set quotas; others of the same clients stay.",
+        commandName: "set", abstract: "Set quotas, leaving unspecified limits unchanged.",
         usage: """
             cordwood quota set --user NAME [--client-id ID] [--write SIZE] [--read SIZE] [options]
                    cordwood quota set --client-id ID [--write SIZE] [--read SIZE] [options]
@@ -31,24 +31,24 @@ struct QuotaSetCommand: Verb {
             "cordwood quota set --user bob --write 10MB --read 50MB",
             "cordwood quota set --ip '*' --connections 20",
             """
-            \(QuotaOptions.explanation) Of several quotas that fit a client, the one for user and client \
-            id counts first, then that of the user, then that of the client id.
+            \(QuotaOptions.explanation) If several quotas match a client, the order of precedence \
+            is: user and client id, user, client id.
             """))
 
     @OptionGroup var clients: QuotaOptions
 
     @Option(
-        help: ArgumentHelp("The most bytes that they write in a second.", valueName: "size"),
+        help: ArgumentHelp("Maximum bytes produced per second.", valueName: "size"),
         transform: SizeText.bytes)
     var write: Int?
 
     @Option(
-        help: ArgumentHelp("The most bytes that they read in a second.", valueName: "size"),
+        help: ArgumentHelp("Maximum bytes consumed per second.", valueName: "size"),
         transform: SizeText.bytes)
     var read: Int?
 
     @Option(
-        help: ArgumentHelp("The most connections that they make in a second.", valueName: "count"))
+        help: ArgumentHelp("Maximum new connections per second.", valueName: "count"))
     var connections: Int?
 
     @OptionGroup var connection: ClientOptions
@@ -62,8 +62,8 @@ struct QuotaSetCommand: Verb {
         }
         guard !quotas.isEmpty else {
             throw Fault(
-                .invalidUsage, "no limit is given",
-                hint: "Give --write, --read or, for addresses, --connections.")
+                .invalidUsage, "no limit specified",
+                hint: "Specify --write, --read or, with --ip, --connections.")
         }
         do throws(Fault) {
             for quota in quotas { try quota.check() }
@@ -116,7 +116,7 @@ struct QuotaListCommand: Verb {
 /// `cordwood quota remove`.
 struct QuotaRemoveCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove all quotas of some clients.",
+        commandName: "remove", abstract: "Remove all quotas of a user, client id or address.",
         usage: "cordwood quota remove --user NAME|--client-id ID|--ip ADDRESS [options]",
         discussion: examples(
             "cordwood quota remove --user bob", "cordwood quota remove --client-id '*'",
@@ -140,8 +140,8 @@ struct QuotaRemoveCommand: Verb {
             var quotas = all.filter { $0.subject == subject }
             guard !quotas.isEmpty else {
                 throw Fault(
-                    .invalidArgument, "there is no quota of \(clients.text)",
-                    hint: "cordwood quota list shows all.")
+                    .invalidArgument, "no quota is set for \(clients.text)",
+                    hint: "List the quotas with: cordwood quota list")
             }
             for place in quotas.indices { quotas[place].limit = 0 }
             try await client.setQuotas(quotas)
@@ -153,13 +153,14 @@ struct QuotaRemoveCommand: Verb {
 /// The options that name the clients of a quota.
 struct QuotaOptions: ParsableArguments {
     static let explanation = """
-        The name '*' is everybody who has no quota under the own name; each of them has it for himself.
+        The name '*' is the default quota, which applies separately to each user, client id or \
+        address without its own quota.
         """
 
     @Option(help: ArgumentHelp("The user or certificate.", valueName: "name"))
     var user: String?
 
-    @Option(help: ArgumentHelp("The client id that Kafka's clients send.", valueName: "id"))
+    @Option(help: ArgumentHelp("The client.id of Kafka clients.", valueName: "id"))
     var clientId: String?
 
     @Option(help: ArgumentHelp("The IP address.", valueName: "address"))
@@ -178,7 +179,7 @@ struct QuotaOptions: ParsableArguments {
         do throws(Fault) {
             try subject.check()
         } catch {
-            throw Fault(.invalidUsage, error.message, hint: "Give --user, --client-id or --ip.")
+            throw Fault(.invalidUsage, error.message, hint: "Specify --user, --client-id or --ip.")
         }
     }
 }

@@ -9,13 +9,13 @@ internal import Sasl
 /// `cordwood user`.
 struct UserCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Manage the users that log in with a password.",
+        commandName: "user", abstract: "Manage users and passwords.",
         discussion: examples(
             "cordwood user add bob --password-file bob.txt", "cordwood user list",
             """
-            Kafka's clients log in with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. A password is read from a \
-            file or from the standard input, never from the command line, and does not leave this \
-            machine: the cluster keeps what it can be checked with.
+            Kafka clients authenticate with SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. The password is \
+            read from a file or standard input, never from the command line, and does not leave \
+            this machine: the cluster stores only salted credentials.
             """),
         subcommands: [
             UserAddCommand.self, UserListCommand.self, UserPasswdCommand.self,
@@ -31,7 +31,8 @@ struct UserAddCommand: Verb {
         discussion: examples(
             "cordwood user add bob --password-file bob.txt",
             "openssl rand -base64 24 | tee bob.txt | cordwood user add bob",
-            "A user may do nothing before cordwood acl allow, once the access rules decide."))
+            "If access rules are enforced, grant the new user permissions with cordwood acl allow.")
+    )
 
     @Argument(help: "The user's name.")
     var name: String
@@ -45,8 +46,8 @@ struct UserAddCommand: Verb {
             guard try await !client.listUsers().contains(where: { $0.name.isIdentical(to: name) })
             else {
                 throw Fault(
-                    .invalidArgument, "there is a user \(Listing.printable(name)) already",
-                    hint: "cordwood user passwd changes the password.")
+                    .invalidArgument, "user \(Listing.printable(name)) already exists",
+                    hint: "To change the password, use cordwood user passwd.")
             }
             try await client.setCredentials(credentials, ofUser: name)
         }
@@ -74,11 +75,11 @@ struct UserPasswdCommand: Verb {
         try await connection.withClient(in: session) { client in
             guard try await client.listUsers().contains(where: { $0.name.isIdentical(to: name) })
             else {
-                throw Fault(.userNotFound, "there is no user \(Listing.printable(name))")
+                throw Fault(.userNotFound, "user \(Listing.printable(name)) does not exist")
             }
             try await client.setCredentials(credentials, ofUser: name)
         }
-        session.console.say("the user \(Listing.printable(name)) has a new password")
+        session.console.say("changed the password of user \(Listing.printable(name))")
     }
 }
 
@@ -113,7 +114,7 @@ struct UserRemoveCommand: Verb {
         usage: "cordwood user remove NAME [options]",
         discussion: examples(
             "cordwood user remove bob", "cordwood user remove bob --server one:8400",
-            "The access rules for the user stay: see cordwood acl remove."))
+            "The user's access rules are kept: see cordwood acl remove."))
 
     @Argument(help: "The user's name.")
     var name: String
@@ -132,7 +133,7 @@ struct UserRemoveCommand: Verb {
 struct PasswordOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The file with the password. (default: the standard input)", valueName: "path"),
+            "The password file. (default: standard input)", valueName: "path"),
         completion: .file())
     var passwordFile: String?
 
@@ -143,8 +144,8 @@ struct PasswordOptions: ParsableArguments {
     func credentials(in session: Session) async throws -> [ScramCredential] {
         if passwordFile == nil, session.input.isTerminal {
             throw Fault(
-                .invalidUsage, "no password is given",
-                hint: "Name its file with --password-file, or pipe it in: it must not be seen.")
+                .invalidUsage, "no password specified",
+                hint: "Use --password-file or a pipe; a terminal would display the password.")
         }
         let input = try passwordFile.map { try Input.file($0) } ?? session.input
         var password = try await input.readAll(limit: Self.sizeMax)
@@ -152,7 +153,7 @@ struct PasswordOptions: ParsableArguments {
         if password.last == 0x0a { password.removeLast() }
         if password.last == 0x0d { password.removeLast() }
         guard !password.isEmpty, !password.contains(0) else {
-            throw Fault(.inputUnreadable, "\(input.name) has no password")
+            throw Fault(.inputUnreadable, "\(input.name) contains no password")
         }
         var random = SystemRandomNumberGenerator()
         return ScramMechanism.allCases.map { mechanism in

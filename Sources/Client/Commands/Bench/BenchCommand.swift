@@ -8,7 +8,7 @@ internal import Faults
 /// `cordwood bench`.
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bench", abstract: "Measure how fast a server takes and gives records.",
+        commandName: "bench", abstract: "Measure produce and consume performance.",
         discussion: examples(
             "cordwood bench produce", "cordwood bench consume --records 5000000 --size 200"),
         subcommands: [BenchProduceCommand.self, BenchConsumeCommand.self])
@@ -16,22 +16,22 @@ struct BenchCommand: ParsableCommand {
 
 /// The common options of both measurements.
 struct BenchOptions: ParsableArguments {
-    @Option(help: "How many records.")
+    @Option(help: "Number of records.")
     var records = 1_000_000
 
     @Option(
-        help: ArgumentHelp("How large a record's value is.", valueName: "bytes"),
+        help: ArgumentHelp("Size of each record value.", valueName: "bytes"),
         transform: SizeText.bytes)
     var size = 100
 
-    @Option(help: "How many partitions.")
+    @Option(help: "Number of partitions.")
     var partitions = 1
 
-    @Option(help: "What an acknowledgement promises: fsync, interval(MS) or os.")
+    @Option(help: "Durability of the topic: fsync, interval(MS) or os.")
     var durability = "fsync"
 
     @Option(
-        help: ArgumentHelp("At which size a batch is sent.", valueName: "bytes"),
+        help: ArgumentHelp("Batch size.", valueName: "bytes"),
         transform: SizeText.bytes)
     var batch = 64 << 10
 
@@ -45,9 +45,11 @@ struct BenchOptions: ParsableArguments {
 
     /// Rejects sizes and counts that cannot be measured.
     func check() throws(Fault) {
-        guard records > 0 else { throw Fault(.invalidUsage, "there are no records to send") }
+        guard records > 0 else { throw Fault(.invalidUsage, "--records must be at least 1") }
         guard size >= 8, size <= 1 << 20 else {
-            throw Fault(.invalidUsage, "a record of \(size) bytes", hint: "--size 8 to 1MiB")
+            throw Fault(
+                .invalidUsage, "invalid record size: \(size) bytes",
+                hint: "Use a --size from 8 to 1MiB.")
         }
     }
 
@@ -127,11 +129,11 @@ struct BenchOptions: ParsableArguments {
 /// `cordwood bench produce`.
 struct BenchProduceCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "produce", abstract: "Measure appending: records a second, and latencies.",
+        commandName: "produce", abstract: "Measure produce throughput and latency.",
         discussion: examples(
             "cordwood bench produce",
             "cordwood bench produce --records 5000000 --size 200 --durability os -o json",
-            "Uses a topic of its own, which is deleted afterwards."))
+            "Uses a temporary topic, which is deleted afterwards."))
 
     @OptionGroup var options: BenchOptions
 
@@ -149,11 +151,11 @@ struct BenchProduceCommand: Verb {
 /// `cordwood bench consume`.
 struct BenchConsumeCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "consume", abstract: "Measure reading: records a second, and waits.",
+        commandName: "consume", abstract: "Measure consume throughput and latency.",
         discussion: examples(
             "cordwood bench consume",
             "cordwood bench consume --records 5000000 --partitions 4 -o json",
-            "Fills a topic of its own, reads it, and deletes it afterwards."))
+            "Fills a temporary topic, consumes it, and deletes it."))
 
     @OptionGroup var options: BenchOptions
 
@@ -161,9 +163,9 @@ struct BenchConsumeCommand: Verb {
 
     func perform(in session: Session) async throws {
         let result = try await options.withTopic(in: session) { client, topic in
-            session.console.remark("filling a topic")
+            session.console.remark("producing test records")
             _ = try await options.fill(topic, client, session)
-            session.console.remark("reading it")
+            session.console.remark("consuming test records")
             return try await client.withConsumer(topic) { consumer in
                 try await read(consumer, session)
             }
@@ -189,7 +191,7 @@ struct BenchConsumeCommand: Verb {
         }
         guard count == options.records else {
             throw Fault(
-                .unexpectedAnswer, "\(count) records came back of \(options.records)")
+                .unexpectedAnswer, "received \(count) of \(options.records) records")
         }
         return BenchResult(
             name: "consume", records: count, bytes: bytes, time: .now - began,

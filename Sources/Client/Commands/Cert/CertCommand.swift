@@ -8,7 +8,7 @@ internal import Records
 /// `cordwood cert`.
 struct CertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cert", abstract: "Make certificates, and see what is wrong with one.",
+        commandName: "cert", abstract: "Create, inspect and revoke TLS certificates.",
         discussion: examples(
             "cordwood cert server db1.example.org 10.0.0.7",
             "cordwood cert check db1.example.org:8400 --ca certs/ca.pem",
@@ -35,7 +35,7 @@ struct CertCACommand: Verb {
     @Option(help: "The name of the CA.")
     var name = "Cordwood CA"
 
-    @Option(help: "For how many days it is valid.")
+    @Option(help: "Validity period in days.")
     var days = 3650
 
     @OptionGroup var folder: CertificateFolder
@@ -58,24 +58,25 @@ struct CertServerCommand: Verb {
             "cordwood cert server db1.example.org db2.example.org db3.example.org",
             "cordwood cert server db1.example.org --uri spiffe://example.org/server/db1 --file db1",
             """
-            Writes server.pem and server-key.pem, signed by the CA in the same directory. The hosts are \
-            the names and IP addresses under which clients and other servers reach the server; localhost, \
-            127.0.0.1 and ::1 are always among them. The servers of a cluster can share one certificate.
+            Writes server.pem and server-key.pem, signed by the CA in the same directory. Each \
+            HOST is a name or IP address that clients and other servers connect to; localhost, \
+            127.0.0.1 and ::1 are always included. The servers of a cluster can share one \
+            certificate.
             """))
 
     @Argument(help: "Names and IP addresses of servers.")
     var hosts: [String] = []
 
-    @Option(help: "The name of the servers as clients of each other.")
+    @Option(help: "The common name with which servers authenticate to each other.")
     var name = "cordwood-server"
 
-    @Option(help: "The SPIFFE id of one server, if each has a certificate of its own.")
+    @Option(help: "The server's SPIFFE id, if each server has its own certificate.")
     var uri: String?
 
-    @Option(help: ArgumentHelp("The name of the files, without .pem.", valueName: "name"))
+    @Option(help: ArgumentHelp("The base name of the files, without .pem.", valueName: "name"))
     var file = "server"
 
-    @Option(help: "For how many days it is valid.")
+    @Option(help: "Validity period in days.")
     var days = 365
 
     @OptionGroup var folder: CertificateFolder
@@ -98,24 +99,24 @@ struct CertClientCommand: Verb {
             "cordwood cert client orders --save",
             "cordwood cert client orders --uri spiffe://example.org/orders",
             """
-            Writes NAME-client.pem and NAME-client-key.pem, signed by the CA in the same directory. They \
-            are not good for servers. With --save, cordwood itself connects with them from then on: \
-            ~/.config/cordwood/client.yaml names them. If they exist already, --save keeps them, \
-            unless --replace is given.
+            Writes NAME-client.pem and NAME-client-key.pem, signed by the CA in the same \
+            directory. The certificate is not valid for servers. --save adds the paths to \
+            ~/.config/cordwood/client.yaml, so that later cordwood commands use them. With --save, \
+            existing files are kept unless --replace is given.
             """))
 
     private static let defaultDays = 365
 
-    @Argument(help: "Who the client is.")
+    @Argument(help: "The client's name (the certificate's common name).")
     var name: String
 
     @Option(help: "The client's SPIFFE id.")
     var uri: String?
 
-    @Option(help: "For how many days it is valid.")
+    @Option(help: "Validity period in days.")
     var days = CertClientCommand.defaultDays
 
-    @Flag(help: "Name the files in client.yaml, so that cordwood uses them.")
+    @Flag(help: "Save the paths in client.yaml for later commands.")
     var save = false
 
     @OptionGroup var folder: CertificateFolder

@@ -10,12 +10,12 @@ internal import Records
 /// `cordwood cert show`.
 struct CertShowCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show what certificates say.",
+        commandName: "show", abstract: "Show the contents of certificates.",
         usage: "cordwood cert show FILE ... [options]",
         discussion: examples(
             "cordwood cert show certs/server.pem", "cordwood cert show certs/*.pem -o json"))
 
-    @Argument(help: "Files with certificates in PEM.", completion: .file())
+    @Argument(help: "Certificate files in PEM format.", completion: .file())
     var files: [String]
 
     @OptionGroup var output: OutputOptions
@@ -43,25 +43,25 @@ struct CertShowCommand: Verb {
 /// `cordwood cert check`.
 struct CertCheckCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Say what clients would refuse in a server's certificate.",
+        commandName: "check", abstract: "Verify a server's certificate as a client would.",
         usage: "cordwood cert check HOST:PORT [options]",
         discussion: examples(
             "cordwood cert check db1.example.org:8400 --ca certs/ca.pem",
             "cordwood cert check db1.example.org:9092 --ca certs/ca.pem -o json",
-            "Exits with status 1 if clients would refuse it."))
+            "Exits with status 1 if verification fails."))
 
-    @Argument(help: "The server, as clients name it.")
+    @Argument(help: "The server address that clients use.")
     var server: String
 
     @Option(
         help: ArgumentHelp(
-            "The certificate of the CA that clients trust. (default: those of the system)",
+            "The CA certificate that clients trust. (default: the system trust store)",
             valueName: "path"),
         completion: .file())
     var ca: String?
 
     @Option(
-        help: ArgumentHelp("How long the answer may take: 250ms, 10s.", valueName: "duration"),
+        help: ArgumentHelp("Connection timeout, such as 250ms or 10s.", valueName: "duration"),
         transform: DurationText.duration)
     var timeout = Duration.seconds(10)
 
@@ -70,8 +70,8 @@ struct CertCheckCommand: Verb {
     func perform(in session: Session) async throws {
         guard let address = ListenAddress(server) else {
             throw Fault(
-                .invalidUsage, "'\(Listing.printable(server))' is no address",
-                hint: "Give host and port, such as db1.example.org:8400")
+                .invalidUsage, "invalid address '\(Listing.printable(server))'",
+                hint: "Specify a host and port, such as db1.example.org:8400")
         }
         var authorities: String?
         if let ca { authorities = try await CertificateFile.read(ca) }

@@ -9,20 +9,21 @@ internal import Faults
 /// `cordwood cert refuse`.
 struct CertRefuseCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "refuse", abstract: "Refuse all connections with the key of a certificate.",
+        commandName: "refuse", abstract: "Refuse all connections that use a certificate's key.",
         usage: "cordwood cert refuse FILE [--note TEXT] [options]",
         discussion: examples(
             "cordwood cert refuse certs/orders-client.pem",
             "cordwood cert refuse stolen.pem --note 'laptop lost on May 4'",
             """
-            FILE is a certificate or a public key in PEM. The servers close open connections with the key \
-            at once. They also refuse other certificates with the same key, so renew with a new one.
+            FILE is a certificate or public key in PEM format. Open connections that use the key \
+            are closed immediately. Other certificates with the same key are also refused, so \
+            renew with a new key.
             """))
 
-    @Argument(help: "The file with the certificate.", completion: .file())
+    @Argument(help: "The certificate file.", completion: .file())
     var file: String
 
-    @Option(help: "A note for cordwood cert refused. (default: the name in the certificate)")
+    @Option(help: "A note shown by cordwood cert refused. (default: the name in the certificate)")
     var note: String?
 
     @OptionGroup var connection: ClientOptions
@@ -45,10 +46,10 @@ struct CertAcceptCommand: Verb {
         discussion: examples(
             "cordwood cert accept certs/orders-client.pem",
             "cordwood cert refused",
-            "FINGERPRINT is that of cordwood cert refused."))
+            "Use cordwood cert refused to list the fingerprints."))
 
     @Argument(
-        help: "The file with the certificate, or the fingerprint of its key.", completion: .file())
+        help: "The certificate file, or the fingerprint of its key.", completion: .file())
     var key: String
 
     @OptionGroup var connection: ClientOptions

@@ -14,13 +14,13 @@ struct CertificateFolder: ParsableArguments {
         name: .customLong("dir"),
         help: ArgumentHelp(
             """
-            Where the files are written. (default: certs; cert server and cert client use the \
-            current directory if only that has a CA)
+            The output directory. (default: certs; cert server and cert client use the current \
+            directory if it contains a CA and certs does not)
             """, valueName: "path"),
         completion: .directory)
     var named: String?
 
-    @Flag(help: "Replace files that exist.")
+    @Flag(help: "Overwrite existing files.")
     var replace = false
 
     /// The directory that is named, else the one that has a CA.
@@ -46,7 +46,7 @@ struct CertificateFolder: ParsableArguments {
     static func check(_ name: String) throws(Fault) {
         guard !name.contains("/"), !name.hasPrefix("."), !name.isEmpty else {
             throw Fault(
-                .invalidUsage, "'\(Listing.printable(name))' cannot be part of a file's name")
+                .invalidUsage, "'\(Listing.printable(name))' is not valid in a file name")
         }
     }
 
@@ -69,7 +69,7 @@ struct CertificateFolder: ParsableArguments {
             for path in [certificate, key] where !replace {
                 guard try files.status(of: path) == nil else {
                     throw Fault(
-                        .notConfirmed, "\(path) exists already",
+                        .notConfirmed, "\(path) already exists",
                         hint: "Replace it with --replace, or choose another directory with --dir")
                 }
             }

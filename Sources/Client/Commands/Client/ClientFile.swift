@@ -60,7 +60,7 @@ struct ClientFile {
             let (present, missing) =
                 tls.key == nil ? ("tls.cert", "tls.key") : ("tls.key", "tls.cert")
             throw Fault(
-                .invalidValue, "\(place(of: present)): \(present) stands without \(missing)",
+                .invalidValue, "\(place(of: present)): \(present) is set without \(missing)",
                 hint: "Add \(missing), or remove \(present).")
         }
     }
@@ -77,7 +77,7 @@ struct ClientFile {
             throw Fault(
                 .certificateUnusable,
                 "\(place(of: name)): \(name) cannot be read: \(path): \(reason)",
-                hint: "Correct \(name) there, or name other files with options.")
+                hint: "Correct \(name) in that file, or override it on the command line.")
         }
     }
 
@@ -90,7 +90,7 @@ struct ClientFile {
         for address in addresses where !Self.isAddress(address) {
             throw Fault(
                 .invalidValue, "\(place(of: "server")): server cannot be '\(address)'",
-                hint: "Give host:port, such as db1.example.org:8400.")
+                hint: "Specify host:port, such as db1.example.org:8400.")
         }
         return addresses
     }
@@ -111,7 +111,7 @@ struct ClientFile {
         guard !key.isList else {
             throw Fault(
                 .invalidValue, "\(place(of: "auth.user")): auth.user is a list",
-                hint: "Give the name of one user.")
+                hint: "Specify a single user name.")
         }
         return key.texts[0]
     }
@@ -121,7 +121,7 @@ struct ClientFile {
         guard !key.isList else {
             throw Fault(
                 .invalidValue, "\(place(of: name)): \(name) is a list",
-                hint: "Give the path of one file.")
+                hint: "Specify a single path.")
         }
         let path = key.texts[0]
         if path.hasPrefix("/") { return path }
@@ -153,8 +153,8 @@ struct ClientFileChange {
     init(to tls: ClientFile.TLS, replace: Bool, in session: Session) throws(Fault) {
         guard let path = ClientFile.path(in: session) else {
             throw Fault(
-                .invalidUsage, "neither HOME nor XDG_CONFIG_HOME says where client.yaml belongs",
-                hint: "Set HOME, or leave out --save.")
+                .invalidUsage, "cannot locate client.yaml: neither HOME nor XDG_CONFIG_HOME is set",
+                hint: "Set HOME, or omit --save.")
         }
         self.path = path
         var old: ClientFile?
@@ -170,15 +170,15 @@ struct ClientFileChange {
         }
         guard old == nil || replace else {
             throw Fault(
-                .notConfirmed, "\(path) exists already, and names another certificate or none",
-                hint: "Replace it with --replace, or leave out --save.")
+                .notConfirmed, "\(path) already exists and does not use this certificate",
+                hint: "Overwrite it with --replace, or omit --save.")
         }
         text = Self.text(old?.servers, tls)
     }
 
     /// Writes the file, unless it names the certificate already.
     func write(in session: Session) async throws {
-        guard let text else { return session.console.say("\(path) names the certificate already") }
+        guard let text else { return session.console.say("\(path) already uses this certificate") }
         try await BlockingCalls(label: "client-file").run { [path] in
             let folder = URL(fileURLWithPath: path).deletingLastPathComponent()
             try PosixFileSystem().createDirectory(folder.deletingLastPathComponent().path)

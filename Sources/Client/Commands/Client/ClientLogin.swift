@@ -35,14 +35,14 @@ struct ClientLogin {
         guard let user else {
             guard passwordFile != nil || password != nil else { return nil }
             throw Fault(
-                .invalidUsage, "a password is given without a user",
-                hint: "Name the user with --auth-user or CORDWOOD_CLIENT_USER.")
+                .invalidUsage, "a password was specified without a user",
+                hint: "Specify the user with --auth-user or CORDWOOD_CLIENT_USER.")
         }
         if let passwordFile { return .init(user: user, password: try Self.read(passwordFile)) }
         guard let password else {
             throw Fault(
-                .invalidUsage, "no password is given for the user \(user)",
-                hint: "Name its file with --auth-password-file, or set CORDWOOD_CLIENT_PASSWORD.")
+                .invalidUsage, "no password specified for user \(user)",
+                hint: "Use --auth-password-file, or set CORDWOOD_CLIENT_PASSWORD.")
         }
         return .init(user: user, password: password)
     }

@@ -15,39 +15,37 @@ struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The server's address; of a cluster one or more, separated by commas. https:// in front \
-            stands for TLS, http:// for none. (default: CORDWOOD_SERVER; else that of client.yaml; \
-            else the socket in CORDWOOD_DATA_DIR or \(Settings().dataDirectory), if a server listens \
+            Server address, or a comma-separated list for a cluster. The prefix https:// selects \
+            TLS, http:// plaintext. (default: CORDWOOD_SERVER; else server in client.yaml; else \
+            the socket in CORDWOOD_DATA_DIR or \(Settings().dataDirectory), if a server listens \
             there; else \(defaultServer))
             """,
             valueName: "host:port"))
     var server: String?
 
     @Option(
-        help: ArgumentHelp("How long one answer may take: 250ms, 10s, 2m.", valueName: "duration"),
+        help: ArgumentHelp("Request timeout, such as 250ms, 10s or 2m.", valueName: "duration"),
         transform: DurationText.duration)
     var timeout = Duration.seconds(30)
 
     @Option(
         help: ArgumentHelp(
             """
-            Connect with TLS to servers that these authorities have signed. (default: \
-            CORDWOOD_CLIENT_CA, else tls.ca of client.yaml)
+            Connect with TLS, and verify servers against these CA certificates. (default: \
+            CORDWOOD_CLIENT_CA, else tls.ca in client.yaml)
             """, valueName: "file"), completion: .file(extensions: ["pem", "crt"]))
     var tlsCa: String?
 
     @Option(
         help: ArgumentHelp(
-            """
-            Show the server this certificate. (default: CORDWOOD_CLIENT_CERT, else tls.cert of \
-            client.yaml)
-            """, valueName: "file"), completion: .file(extensions: ["pem", "crt"]))
+            "Client certificate. (default: CORDWOOD_CLIENT_CERT, else tls.cert in client.yaml)",
+            valueName: "file"), completion: .file(extensions: ["pem", "crt"]))
     var tlsCert: String?
 
     @Option(
         help: ArgumentHelp(
             """
-            The private key of that certificate. (default: CORDWOOD_CLIENT_KEY, else tls.key of \
+            Private key of the client certificate. (default: CORDWOOD_CLIENT_KEY, else tls.key in \
             client.yaml)
             """, valueName: "file"), completion: .file(extensions: ["pem", "key"]))
     var tlsKey: String?
@@ -55,20 +53,20 @@ struct ClientOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Log in as this user, over TLS or on the server's own machine. (default: \
-            CORDWOOD_CLIENT_USER, else auth.user of client.yaml)
+            Authenticate as this user; requires TLS or a local connection. (default: \
+            CORDWOOD_CLIENT_USER, else auth.user in client.yaml)
             """, valueName: "name"))
     var authUser: String?
 
     @Option(
         help: ArgumentHelp(
             """
-            The file with the password of that user. (default: CORDWOOD_CLIENT_PASSWORD_FILE, else the \
-            password in CORDWOOD_CLIENT_PASSWORD, else auth.password_file of client.yaml)
+            File containing the user's password. (default: CORDWOOD_CLIENT_PASSWORD_FILE, else the \
+            password in CORDWOOD_CLIENT_PASSWORD, else auth.password_file in client.yaml)
             """, valueName: "file"), completion: .file())
     var authPasswordFile: String?
 
-    @Flag(help: "Say what happens behind the scenes.")
+    @Flag(help: "Print diagnostic messages.")
     var verbose = false
 
     /// The client's servers, files for TLS, credentials and timeouts.
@@ -115,8 +113,8 @@ struct ClientOptions: ParsableArguments {
         if Self.areWithoutTLS(addresses) {
             guard options == .init() || !addresses.contains(where: Self.isPlaintext) else {
                 throw Fault(
-                    .invalidUsage, "http:// stands for no TLS, and an option names a file for TLS",
-                    hint: "Write https:// in front of the server's address.")
+                    .invalidUsage, "TLS options cannot be used with an http:// address",
+                    hint: "Prefix the server address with https://.")
             }
             tls = .init()
         }
@@ -228,7 +226,7 @@ enum DurationText {
     /// Parses text such as `15m`; throws for zero.
     static func duration(_ text: String) throws -> Duration {
         guard let milliseconds = SettingText.milliseconds(text), milliseconds > 0 else {
-            throw ValidationError("a duration is written 250ms, 10s, 15m, 12h or 7d")
+            throw ValidationError("expected a duration such as 250ms, 10s, 15m, 12h or 7d")
         }
         return .milliseconds(milliseconds)
     }
@@ -239,7 +237,7 @@ enum SizeText {
     /// Parses text such as `64KiB`.
     static func bytes(_ text: String) throws -> Int {
         guard let bytes = SettingText.bytes(text) else {
-            throw ValidationError("a size is written 512, 64KiB, 10GiB or 5MB")
+            throw ValidationError("expected a size such as 512, 64KiB, 10GiB or 5MB")
         }
         return bytes
     }

@@ -13,9 +13,9 @@ struct ClientsCommand: Verb {
         discussion: examples(
             "cordwood clients --plaintext", "cordwood clients --expires 30d -o json",
             """
-            Shows the connections to all servers: from where, as whom and how that was proven, over which \
-            version of TLS, with which software, and until when the client's certificate is valid. With \
-            --refused it shows the connections, logins and requests that were refused in the last hour.
+            Shows the connections to all servers: source address, principal, authentication \
+            method, TLS version, client software and certificate expiry. With --refused, shows the \
+            connections, logins and requests that were rejected in the last hour.
             """))
 
     @Flag(help: "Only clients without TLS.")
@@ -23,12 +23,13 @@ struct ClientsCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
-            "Only clients whose certificate ends within this time: 12h, 30d.", valueName: "duration"
+            "Only clients whose certificate expires within this time, such as 12h or 30d.",
+            valueName: "duration"
         ),
         transform: DurationText.duration)
     var expires: Duration?
 
-    @Flag(help: "List what was refused instead.")
+    @Flag(help: "List rejected connections, logins and requests instead.")
     var refused = false
 
     @OptionGroup var output: OutputOptions
@@ -37,8 +38,8 @@ struct ClientsCommand: Verb {
     func check() throws(Fault) {
         guard refused, plaintext || expires != nil else { return }
         throw Fault(
-            .invalidUsage, "--refused lists no connections",
-            hint: "Leave out --plaintext and --expires.")
+            .invalidUsage, "--refused cannot be combined with connection filters",
+            hint: "Omit --plaintext and --expires.")
     }
 
     func perform(in session: Session) async throws {
@@ -52,7 +53,7 @@ struct ClientsCommand: Verb {
         try await session.output.write(listing.text(as: output.format))
         for (server, reason) in clients.missingServers.sorted(by: { $0.key < $1.key }) {
             session.console.say(
-                "the clients of server \(server) are missing: \(Listing.printable(reason))")
+                "cannot list the clients of server \(server): \(Listing.printable(reason))")
         }
     }
 

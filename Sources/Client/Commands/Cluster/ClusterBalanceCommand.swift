@@ -7,18 +7,17 @@ internal import Faults
 /// `cordwood cluster balance`.
 struct ClusterBalanceCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "balance", abstract: "Even out the replicas of the servers.",
+        commandName: "balance", abstract: "Rebalance replicas across servers.",
         usage: "cordwood cluster balance [--dry-run | --wait] [options]",
         discussion: examples(
             "cordwood cluster balance --dry-run", "cordwood cluster balance --wait",
             """
-            Replicas move until the servers have even numbers of replicas, and then of bytes, as far as \
-            racks and disks allow. Nothing moves if nothing would improve. At most 50 partitions move at a \
-            time; --wait begins the next moves when these are finished, and first waits for moves that are \
-            under way.
+            Balances replica counts first and then bytes, within rack and disk constraints. Only \
+            moves that improve the balance are made, for at most 50 partitions at a time. --wait \
+            first waits for moves in progress, and starts further moves as earlier ones finish.
             """))
 
-    @Flag(help: "Print the moves and make none.")
+    @Flag(help: "Print the planned moves without making them.")
     var dryRun = false
 
     @Flag(help: "Wait until all replicas have moved.")
@@ -31,7 +30,9 @@ struct ClusterBalanceCommand: Verb {
     func check() throws(Fault) {
         try waiting.check(isWaiting: wait)
         guard wait, dryRun else { return }
-        throw Fault(.invalidUsage, "--dry-run moves nothing to wait for", hint: "Leave one out.")
+        throw Fault(
+            .invalidUsage, "--dry-run and --wait cannot be used together", hint: "Omit one of them."
+        )
     }
 
     func perform(in session: Session) async throws {
@@ -86,9 +87,9 @@ struct ClusterBalanceCommand: Verb {
                 made += begun
                 guard moves.count - begun.count < leftCount else {
                     throw balance.failure(
-                        "\(moves.count - begun.count) replicas are still to move",
+                        "\(moves.count - begun.count) replicas remain to be moved",
                         .init(
-                            reason: "the servers change faster than the moves even them out",
+                            reason: "the cluster is changing faster than it can be rebalanced",
                             remedy: "Run the command again."))
                 }
                 leftCount = moves.count - begun.count
@@ -113,11 +114,11 @@ struct ClusterBalanceCommand: Verb {
     ) -> String {
         guard !moves.isEmpty else {
             guard runningCount > 0 else {
-                return "nothing to move: the servers are even, as far as racks and disks allow "
-                    + "(a target must keep 20% of its disk free)"
+                return "nothing to move: the cluster is balanced within rack and disk "
+                    + "constraints (a target must keep 20% of its disk free)"
             }
-            return "nothing to move now, with \(HumanText.noun(runningCount, "partition")) moving "
-                + "already: run the command again later, or with --wait"
+            return "nothing to move now, with \(HumanText.noun(runningCount, "partition")) "
+                + "already moving: run the command again later, or with --wait"
         }
         func text(_ moves: ArraySlice<ReplicaMove>) -> String {
             let bytes = moves.reduce(0) { $0 + Double($1.bytes) }
@@ -126,7 +127,7 @@ struct ClusterBalanceCommand: Verb {
         guard let begunCount else { return "would move \(text(moves[...]))" }
         let moving = "moving \(text(moves.prefix(begunCount)))"
         guard begunCount < moves.count else { return moving }
-        return "\(moving); \(moves.count - begunCount) more to move: "
-            + "run the command again once these have arrived"
+        return "\(moving); \(moves.count - begunCount) more to move: run the command again "
+            + "when these moves finish"
     }
 }

@@ -10,14 +10,15 @@ struct ClusterMaintenanceCommand: Verb {
     enum Switch: String, CaseIterable, ExpressibleByArgument { case on, off }
 
     static let configuration = CommandConfiguration(
-        commandName: "maintenance", abstract: "Prepare a server for a stop, or end that.",
+        commandName: "maintenance", abstract: "Turn a server's maintenance mode on or off.",
         usage: "cordwood cluster maintenance SERVER on|off [--wait] [options]",
         discussion: examples(
             "cordwood cluster maintenance two on --wait", "cordwood cluster maintenance 2 off",
             """
-            SERVER is a number or name of cordwood cluster servers. While it is in maintenance, a server \
-            leads no partitions, gets no new replicas and keeps those that it has. It is refused if a \
-            partition would have no majority without the server. "off" also ends cordwood cluster drain.
+            SERVER is a number or name listed by cordwood cluster servers. A server in maintenance \
+            can be stopped safely: it leads no partitions and receives no new replicas, but keeps \
+            its existing ones. The command fails if a partition would lose its majority without \
+            the server. "off" also cancels cordwood cluster drain.
             """))
 
     @Argument(help: "The server.")
@@ -50,21 +51,21 @@ struct ClusterMaintenanceCommand: Verb {
             return number
         }
         session.console.say(
-            state == .on ? "server \(number) is in maintenance" : "server \(number) is in use")
+            state == .on ? "server \(number) is in maintenance" : "server \(number) is in service")
     }
 }
 
 /// `cordwood cluster drain`.
 struct ClusterDrainCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "drain", abstract: "Move the replicas of a server to others.",
+        commandName: "drain", abstract: "Move all replicas off a server.",
         usage: "cordwood cluster drain SERVER [--wait] [options]",
         discussion: examples(
             "cordwood cluster drain two --wait", "cordwood cluster drain 2",
             """
-            This works as well for a server whose machine is lost. cordwood cluster maintenance SERVER \
-            off takes a server back into use. --wait shows the bytes that are left, and exits with \
-            status 6 and the reason if the replicas cannot move.
+            The server may be down or permanently lost. To return it to service, run cordwood \
+            cluster maintenance SERVER off. --wait shows the remaining bytes; if the replicas \
+            cannot move, it prints the reason and exits with status 6.
             """))
 
     @Argument(help: "The server's number or name.")
@@ -109,20 +110,20 @@ struct ClusterDrainCommand: Verb {
 /// `cordwood cluster remove`.
 struct ClusterRemoveCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a server without replicas for good.",
+        commandName: "remove", abstract: "Permanently remove a drained server.",
         usage: "cordwood cluster remove SERVER [--yes] [options]",
         discussion: examples(
             "cordwood cluster remove two", "cordwood cluster remove 2 --yes",
             """
-            Drain the server first. Its data directory cannot be used in the cluster afterwards: with an \
-            empty one the machine joins as a new server. If no other server has the same certificate, the \
-            cluster refuses its key from then on.
+            Drain the server first. Its data directory cannot be reused in the cluster; with an \
+            empty directory, the machine joins as a new server. The cluster refuses the server's \
+            certificate key from then on, unless another server shares the certificate.
             """))
 
     @Argument(help: "The server's number or name.")
     var server: String
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions
@@ -130,7 +131,7 @@ struct ClusterRemoveCommand: Verb {
     func perform(in session: Session) async throws {
         if !yes {
             try await Confirmation.ask(
-                "This removes the server \(Listing.printable(server)) from its cluster for good.",
+                "This permanently removes server \(Listing.printable(server)) from its cluster.",
                 name: server,
                 repeated: "cordwood cluster remove \(Listing.printable(server)) --yes",
                 session)
@@ -141,13 +142,13 @@ struct ClusterRemoveCommand: Verb {
         session.console.say("server \(number) was removed")
         switch key {
         case nil: break
-        case .refused: session.console.say("the key of its certificate is refused")
+        case .refused: session.console.say("its certificate key is now refused")
         case .shared:
             session.console.say(
                 "other servers have the same certificate, so its key is still accepted")
         case .unknown:
             session.console.say(
-                "its key is not known, and still accepted: see cordwood cert refuse --help")
+                "its key is unknown and is still accepted: see cordwood cert refuse --help")
         }
     }
 }
@@ -161,9 +162,9 @@ struct ClusterMoveCommand: Verb {
             "cordwood cluster move orders 0 --to 2,3,4",
             "cordwood cluster move orders 1 --to two,one,four",
             """
-            Name as many servers as the partition has replicas; the first one should lead. The \
-            partition takes records while its leader copies the earlier ones. The topic setting \
-            "replicas" changes the number.
+            Specify one server per replica; the first is the preferred leader. The partition \
+            accepts writes while its leader copies existing records. To change the replication \
+            factor, use the topic setting "replicas".
             """))
 
     @Argument(help: "The topic.")
@@ -191,16 +192,16 @@ struct ClusterMoveCommand: Verb {
                 topic, partition: partition,
                 to: to.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
             let name = "\(topic)-\(partition)"
-            session.console.say("\(name) moves to \(Self.list(servers))")
+            session.console.say("\(name) is moving to \(Self.list(servers))")
             guard wait else { return }
             let move = ClusterWait(
                 session: session, options: waiting, outageMax: connection.timeout)
             try await move.awaitMoves(of: [(topic, partition)], client) { found in
                 guard Set(found.servers) != Set(servers) else { return }
                 throw move.failure(
-                    "\(name) moves to \(Self.list(found.servers)) instead",
+                    "\(name) is moving to \(Self.list(found.servers)) instead",
                     .init(
-                        reason: "another command or the controller has replaced the move",
+                        reason: "another command or the controller superseded the move",
                         remedy: "cordwood cluster status"))
             }
             session.console.say("\(name) has moved")

@@ -6,11 +6,11 @@ internal import ArgumentParser
 struct ClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "See whether the cluster is healthy, and operate its servers.",
+        abstract: "Check cluster health and manage servers.",
         discussion: examples(
             "cordwood cluster status",
             "cordwood cluster servers",
-            "Every server of the cluster carries these commands out."),
+            "These commands can be sent to any server in the cluster."),
         subcommands: [
             ClusterStatusCommand.self, ClusterServersCommand.self, ClusterMaintenanceCommand.self,
             ClusterDrainCommand.self, ClusterRemoveCommand.self, ClusterMoveCommand.self,

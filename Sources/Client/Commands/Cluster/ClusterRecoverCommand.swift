@@ -9,21 +9,22 @@ internal import enum ClusterCore.TopicName
 struct ClusterRecoverCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Go on after most servers, or the only voting one, are lost for good.",
+        abstract: "Recover from the permanent loss of a majority or the only voter.",
         usage: "cordwood cluster recover [SERVER...] [--yes] [options]",
         discussion: examples(
             "cordwood cluster recover", "cordwood cluster recover two three --yes",
             """
-            Without --yes, the command only says what is lost without the servers that are down. With \
-            it, the partitions go on from the newest replicas that are left, and the named servers \
-            never return: they can only join anew, with an empty data directory. Records that only \
-            they had are lost. If their disks may still be read, start them again instead.
+            Without --yes, the command only reports what would be lost with the servers that are \
+            down. With --yes, partitions resume from the most up-to-date surviving replicas, and \
+            the specified servers are permanently removed: they can rejoin only with an empty data \
+            directory. Records stored only on those servers are lost. If their disks are still \
+            readable, restart the servers instead.
             """))
 
     @Argument(help: "The numbers or names of the lost servers.")
     var servers: [String] = []
 
-    @Flag(help: "Give the servers up for ever.")
+    @Flag(help: "Permanently remove the servers and accept the data loss.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions
@@ -52,8 +53,8 @@ enum RecoveryText {
         if !losses.servers.isEmpty { lines.append("\(isDone ? "given up" : "down"): \(servers)") }
         if let controller = losses.controller {
             lines.append(
-                "topics and servers: as server \(controller) knows them, which may lack the latest "
-                    + "changes")
+                "cluster metadata: resumes from server \(controller), and may lack the "
+                    + "latest changes")
         }
         // The internal topics have the committed offsets.
         let groups = losses.partitions.filter {
@@ -63,8 +64,8 @@ enum RecoveryText {
         let sources = Set(groups.compactMap(\.source)).sorted().map { "server \($0)" }
         if !sources.isEmpty {
             lines.append(
-                "consumer groups: go on from \(sources.joined(separator: ", ")), and may lack the "
-                    + "latest committed offsets")
+                "consumer groups: resume from \(sources.joined(separator: ", ")), and may "
+                    + "lack the latest committed offsets")
         }
         let isLess = losses.controller != nil || !losses.partitions.isEmpty
         if !isLess {
@@ -79,11 +80,11 @@ enum RecoveryText {
             let drains = losses.servers.map { "  cordwood cluster drain \($0)" }
             return drains.isEmpty
                 ? []
-                : ["", "If these servers never come back, let others take their place:"] + drains
+                : ["", "If these servers are permanently lost, move their replicas:"] + drains
         }
         let numbers = losses.servers.map { "\($0) " }.joined()
         return [
-            "", "Nothing was changed. If these servers never come back:",
+            "", "Nothing was changed. If these servers are permanently lost:",
             "  cordwood cluster recover \(numbers)--yes",
         ]
     }
@@ -91,16 +92,16 @@ enum RecoveryText {
     private static func line(_ loss: ClusterLosses.Partition) -> String {
         let name = "\(Listing.printable(loss.topic))-\(loss.number)"
         guard let source = loss.source else {
-            return "\(name): all records are lost, since no replica is left"
+            return "\(name): all records are lost, because no replica remains"
         }
         guard !loss.isDamaged else {
             return
-                "\(name): cannot go on, since the replica on server \(source) is damaged; stop that "
-                + "server, run `cordwood debug repair` on its data directory, start it, and repeat "
-                + "this command"
+                "\(name): cannot be recovered, because the replica on server \(source) is "
+                + "damaged; stop that server, run `cordwood debug repair` on its data "
+                + "directory, start it, and repeat this command"
         }
         let left = "\(loss.remainingServers.count) of \(loss.replicaCount) replicas left"
-        return "\(name): goes on from server \(source) at offset \(loss.endOffset), and later "
+        return "\(name): resumes from server \(source) at offset \(loss.endOffset), and later "
             + "records are lost; \(left)"
     }
 }

@@ -11,8 +11,8 @@ struct ClusterServersCommand: Verb {
         discussion: examples(
             "cordwood cluster servers", "cordwood cluster servers -o json",
             """
-            NUMBER is the broker id that Kafka's clients see. A server is connected, silent if it does \
-            not answer, or down if the server that is asked cannot reach it.
+            NUMBER is the Kafka broker id. A server is connected, silent (not responding), or down \
+            (unreachable from the queried server).
             """))
 
     @OptionGroup var output: OutputOptions

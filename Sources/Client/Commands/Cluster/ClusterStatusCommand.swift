@@ -8,21 +8,19 @@ internal import Faults
 /// `cordwood cluster status`.
 struct ClusterStatusCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show what is wrong in the cluster, and what helps.",
+        commandName: "status", abstract: "Show cluster health, problems and suggested fixes.",
         discussion: examples(
             "cordwood cluster status",
             "cordwood cluster status --wait",
             """
             Exits with status 0 if the cluster is healthy, even with warnings, and with status 6 \
-            otherwise. With --wait it exits with status 0 as soon as the next server can be \
-            restarted. It fails if no server answers for as long as --timeout says, or if nothing \
-            improves for as long as --stall-timeout says.
+            otherwise. With --wait, exits with status 0 as soon as the next server can be \
+            restarted, and fails if no server responds within --timeout or there is no progress \
+            within --stall-timeout.
             """))
 
     @Flag(
-        help: """
-            Wait until a server can be restarted: all are up, and have all records.
-            """)
+        help: "Wait until all servers are up and in sync, so that one can be restarted.")
     var wait = false
 
     @OptionGroup var waiting: WaitOptions
@@ -62,7 +60,9 @@ struct ClusterStatusCommand: Verb {
             work.isBlocked = false
             return work
         }
-        guard let result else { preconditionFailure("the wait has ended without a status") }
+        guard let result else {
+            preconditionFailure("no cluster status was received while waiting")
+        }
         return result
     }
 }
@@ -78,7 +78,7 @@ enum ClusterText {
             counts.append("\(status.leaderlessCount) without a leader")
         }
         if status.underReplicatedCount > 0 {
-            counts.append("\(status.underReplicatedCount) without all replicas")
+            counts.append("\(status.underReplicatedCount) under-replicated")
         }
         let summary = status.isHealthy ? "healthy" : "unhealthy"
         return "\(summary): \(counts.joined(separator: ", "))\n"

@@ -21,14 +21,14 @@ struct ConfigCommand: ParsableCommand {
 struct ConfigCheckCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Find the errors in a server's settings that a start would find.",
+        abstract: "Validate a server's settings without starting it.",
         discussion: examples(
             "cordwood config check --config cordwood.yaml",
             "cordwood config check --set disk.low=2GiB -o json",
             """
             Checks the file, the CORDWOOD_* variables and --set, then the addresses, certificates, \
-            key files and access policy that they name. Changes nothing, and can run beside the \
-            server. Run it on the server's machine, as the server's user.
+            key files and access policy that they refer to. Changes nothing, and is safe while the \
+            server is running. Run it on the server's machine, as the server's user.
             """))
 
     @OptionGroup var file: FileOptions
@@ -59,7 +59,7 @@ struct ConfigCheckCommand: Verb {
                 session.console.write(
                     ErrorReport(fault).text(isColoured: session.console.isColoured))
             }
-            if faults.isEmpty { session.console.say("\(path ?? "the settings"): in order") }
+            if faults.isEmpty { session.console.say("\(path ?? "the settings"): valid") }
         case .json, .jsonl:
             let rows = faults.map { fault -> [Listing.Field] in
                 [
@@ -76,15 +76,15 @@ struct ConfigCheckCommand: Verb {
 /// `cordwood config show`.
 struct ConfigShowCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show each setting's value and where it came from.",
+        commandName: "show", abstract: "Show the value and source of each setting.",
         discussion: examples(
             "cordwood config show --config cordwood.yaml",
             "cordwood config show --changed -o json"))
 
-    @Flag(help: "Only the settings that are not at their defaults.")
+    @Flag(help: "Show only non-default settings.")
     var changed = false
 
-    @Flag(help: "The settings of `cordwood dev`.")
+    @Flag(help: "Show the settings of `cordwood dev`.")
     var dev = false
 
     @OptionGroup var file: FileOptions
@@ -125,7 +125,7 @@ struct ConfigExampleCommand: Verb {
 /// `cordwood config reference`.
 struct ConfigReferenceCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "reference", abstract: "Print the reference page of the settings.",
+        commandName: "reference", abstract: "Print the settings reference.",
         discussion: examples(
             "cordwood config reference > settings.md", "cordwood config reference | less"))
 

@@ -11,7 +11,7 @@ internal import PosixDisk
 struct DebugCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "debug",
-        abstract: "Look into logs that no server has open, mend them, and listen to gossip.",
+        abstract: "Inspect and repair logs offline, and monitor gossip.",
         discussion: examples(
             "cordwood debug verify /var/lib/cordwood",
             "cordwood debug dump-segment DIR/00000000000000000000.store"),
@@ -25,17 +25,17 @@ struct DebugCommand: ParsableCommand {
 /// `cordwood debug verify`.
 struct DebugVerifyCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Read all of a data directory and say what is damaged.",
+        commandName: "verify", abstract: "Check a data directory for corruption.",
         usage: "cordwood debug verify DIR [options]",
         discussion: examples(
             "cordwood debug verify /var/lib/cordwood",
             "cordwood debug verify ./.cordwood-dev -o json",
             """
-            DIR is a data directory, or the folder of one log in it. Changes nothing. Stop the
-            server first. Exits with status 6 if acknowledged records are damaged.
+            DIR is a data directory, or the directory of one log in it. Stop the server first. \
+            Changes nothing. Exits with status 6 if acknowledged records are damaged.
             """))
 
-    @Argument(help: "A data directory, or the folder of one log.", completion: .directory)
+    @Argument(help: "A data directory, or the directory of one log.", completion: .directory)
     var directory: String
 
     @OptionGroup var output: OutputOptions
@@ -92,7 +92,7 @@ struct DebugVerifyCommand: Verb {
         }
         let records = reports.reduce(0) { $0 + $1.recordCount }
         session.console.say(
-            "\(HumanText.noun(reports.count, "log")) sound, \(HumanText.noun(records, "record"))")
+            "\(HumanText.noun(reports.count, "log")) intact, \(HumanText.noun(records, "record"))")
     }
 
     private static func fields(
@@ -134,14 +134,15 @@ struct DebugVerifyCommand: Verb {
 /// `cordwood debug repair`.
 struct DebugRepairCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "repair", abstract: "Make damaged logs writable, giving up what is lost.",
+        commandName: "repair",
+        abstract: "Make damaged logs writable by discarding unreadable records.",
         usage: "cordwood debug repair DIR [--yes]",
         discussion: examples(
             "cordwood debug repair /var/lib/cordwood",
             "cordwood debug repair /var/lib/cordwood --yes -o json",
             """
-            Damaged bytes stay where they are, in a gap that says which offsets they were; sound \
-            logs are left alone. Stop the server first, and keep a copy if you can.
+            Damaged bytes are left in place and marked as a gap with the lost offsets. Intact logs \
+            are not changed. Stop the server first, and make a backup if possible.
 
             In a cluster, repair only a log that has no intact replica on another server: the \
             command discards records that the other replicas still have.
@@ -154,10 +155,10 @@ struct DebugRepairCommand: Verb {
         replica, and do not restore a backup (docs/durability.md#damage).
         """
 
-    @Argument(help: "A data directory, or the folder of one log.", completion: .directory)
+    @Argument(help: "A data directory, or the directory of one log.", completion: .directory)
     var directory: String
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var output: OutputOptions
@@ -181,7 +182,7 @@ struct DebugRepairCommand: Verb {
         var damaged = try await findDamaged(on: inspection?.view ?? disk)
         let losses = inspection?.losses ?? []
         if damaged.isEmpty, losses.isEmpty {
-            session.console.say("nothing is damaged")
+            session.console.say("no damage found")
         } else {
             try await confirm(damagedCount: damaged.count, losses, logs.isInCluster, session)
         }
@@ -220,7 +221,10 @@ struct DebugRepairCommand: Verb {
             losses.isEmpty ? nil : "the write-ahead log",
         ]
         try await Confirmation.ask(
-            "This gives up what is damaged in \(places.compactMap(\.self).joined(separator: " and ")).",
+            """
+            This discards the damaged data in \
+            \(places.compactMap(\.self).joined(separator: " and ")).
+            """,
             name: "repair", repeated: "cordwood debug repair \(directory) --yes", session)
     }
 }

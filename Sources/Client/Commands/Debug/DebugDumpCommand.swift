@@ -11,7 +11,7 @@ internal import struct Records.BatchHeader
 /// `cordwood debug dump-segment`.
 struct DebugDumpCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "dump-segment", abstract: "Show what stands in a .store file, frame by frame.",
+        commandName: "dump-segment", abstract: "Print the frames of a .store file.",
         usage: "cordwood debug dump-segment FILE [options]",
         discussion: examples(
             "cordwood debug dump-segment DIR/00000000000000000000.store",
@@ -34,8 +34,8 @@ struct DebugDumpCommand: Verb {
         if flawCount > 0 {
             throw Fault(
                 .dataLoss,
-                "\(HumanText.noun(flawCount, "stretch")) of \(file) cannot be read",
-                hint: "cordwood debug verify DIR says whether anything acknowledged is lost")
+                "\(HumanText.noun(flawCount, "byte range")) of \(file) cannot be read",
+                hint: "Check for lost acknowledged records with: cordwood debug verify DIR")
         }
     }
 
@@ -45,9 +45,9 @@ struct DebugDumpCommand: Verb {
             row(
                 "header", at: 0, size: UInt64(StoreHeader.size), index: header.baseIndex.rawValue,
                 offset: header.baseOffset.rawValue,
-                note: "group \(Hexadecimal.text(header.group, digits: 16)), "
-                    + "salt \(Hexadecimal.text(header.salt, digits: 16)), "
-                    + "made \(header.created.text)" + (header.isCleaned ? ", cleaned" : ""))
+                note: "group \(Hexadecimal.text(header.group, digits: 16)), salt "
+                    + "\(Hexadecimal.text(header.salt, digits: 16)), created "
+                    + "\(header.created.text)" + (header.isCleaned ? ", cleaned" : ""))
         case .damagedHeader(let reason):
             row("flaw", at: 0, size: UInt64(StoreHeader.size), note: reason)
         case .frame(let frame, let position, let batch):

@@ -12,26 +12,27 @@ internal import Telemetry
 struct DebugGossipCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "gossip",
-        abstract: "Join a cluster of Serf as an observer, and print what happens in it.",
+        abstract: "Join a Serf cluster as an observer and print its events.",
         usage: "cordwood debug gossip --join HOST:PORT [options]",
         discussion: examples(
             "cordwood debug gossip --join 127.0.0.1:8401",
             "cordwood debug gossip --join 10.0.0.7:7946 --cluster-key-file cluster.key -o jsonl",
             """
-            Any cluster will do: Cordwood's, or one of Serf's own agents. The observer is a member with \
-            the tag role=observer, which others see and probe; it acknowledges queries, answers none, \
-            and leaves at Ctrl-C. With -o json or jsonl each event is an object on a line.
+            Works with Cordwood clusters and with Serf agents. The observer is a member with the \
+            tag role=observer, which other members see and probe. It acknowledges queries without \
+            responding to them, and leaves on Ctrl-C. With -o json or jsonl, it prints one JSON \
+            object per event and line.
             """))
 
     @Option(
         help: ArgumentHelp(
-            "Where a member gossips; port 8401 where none is named. May be repeated.",
+            "A member's gossip address (default port 8401); may be repeated.",
             valueName: "host:port"))
     var join: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "The file with the keys that the cluster is encrypted with: base64, one a line.",
+            "File with the gossip encryption keys in base64, one per line.",
             valueName: "path"),
         completion: .file())
     var clusterKeyFile: String?
@@ -39,8 +40,8 @@ struct DebugGossipCommand: Verb {
     @Option(
         help: ArgumentHelp(
             """
-            Where to listen, UDP and TCP; the members must reach it. (default: a free port of the \
-            address that this machine reaches the first member from)
+            Listen address (UDP and TCP), which members must be able to reach. (default: a free \
+            port on the local address that routes to the first member)
             """,
             valueName: "host:port"))
     var bind: String?
@@ -51,23 +52,24 @@ struct DebugGossipCommand: Verb {
     var name: String?
 
     @Option(
-        help: ArgumentHelp("lan, wan or local: what the cluster has.", valueName: "profile"),
+        help: ArgumentHelp(
+            "The cluster's gossip profile: lan, wan or local.", valueName: "profile"),
         transform: Self.profile)
     var profile = GossipProfile.lan
 
     @OptionGroup var output: OutputOptions
 
-    @Flag(help: "Say what happens behind the scenes.")
+    @Flag(help: "Print diagnostic messages.")
     var verbose = false
 
     func check() throws(Fault) {
         guard !join.isEmpty else {
             throw Fault(
-                .invalidUsage, "no member to join is named",
+                .invalidUsage, "--join is required",
                 hint: "cordwood debug gossip --join HOST:PORT")
         }
         if let bind, ListenAddress(bind) == nil {
-            throw Fault(.invalidUsage, "'\(bind)' is no address to bind", hint: "Give host:port.")
+            throw Fault(.invalidUsage, "invalid bind address '\(bind)'", hint: "Specify host:port.")
         }
     }
 
@@ -75,7 +77,7 @@ struct DebugGossipCommand: Verb {
         let addresses = try join.map { text throws(Fault) in
             guard let address = GossipAddress.parse(text) else {
                 throw Fault(
-                    .invalidUsage, "'\(text)' is no address", hint: "Give host, or host:port.")
+                    .invalidUsage, "invalid address '\(text)'", hint: "Specify host or host:port.")
             }
             return address
         }
@@ -84,7 +86,7 @@ struct DebugGossipCommand: Verb {
         let format = output.format
         do {
             try await observer.run(joining: addresses.map(\.description)) {
-                session.console.say("joined as \($0); Ctrl-C leaves")
+                session.console.say("joined as \($0); press Ctrl-C to leave")
             } onEvent: { event in
                 let lines = GossipEventText.lines(of: event, at: session.now(), as: format)
                 try await session.output.write(lines)
@@ -116,7 +118,7 @@ struct DebugGossipCommand: Verb {
 
     private static func profile(_ text: String) throws -> GossipProfile {
         guard let profile = GossipProfile(rawValue: text.lowercased()) else {
-            throw ValidationError("a profile is lan, wan or local, not '\(text)'")
+            throw ValidationError("the profile must be lan, wan or local, not '\(text)'")
         }
         return profile
     }

@@ -8,14 +8,14 @@ internal import PosixDisk
 struct DebugReplayCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "replay",
-        abstract: "Write the records of the write-ahead log to their segments, after a crash.",
+        abstract: "Replay the write-ahead log into the segments after a crash.",
         usage: "cordwood debug replay DIR",
         discussion: examples(
             "cordwood debug replay /var/lib/cordwood", "cordwood debug replay ./.cordwood-dev",
             """
-            A server does this when it starts. Use the command before you copy a partition's folder \
-            or start an earlier release. Exits with status 6 if records of the write-ahead log are \
-            lost; cordwood debug verify checks the segments.
+            A server does this when it starts. Use the command before you copy a partition's \
+            directory or start an earlier release. Exits with status 6 if records of the \
+            write-ahead log are lost; cordwood debug verify checks the segments.
             """))
 
     @Argument(help: "A data directory.", completion: .directory)
@@ -24,7 +24,8 @@ struct DebugReplayCommand: Verb {
     func perform(in session: Session) async throws {
         let logs = try LogDirectories(directory, on: PosixFileSystem())
         guard let wal = logs.wal else {
-            throw Fault(.invalidArgument, "\(directory) is no data directory: it has no store.id")
+            throw Fault(
+                .invalidArgument, "\(directory) is not a data directory: it has no store.id")
         }
         let count = try await BlockingCalls(label: "replay").run {
             try wal.replay(acceptsLoss: false)

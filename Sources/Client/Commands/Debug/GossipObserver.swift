@@ -37,7 +37,7 @@ struct GossipObserver {
             } catch {
                 throw Fault(
                     .joinFailed, error.message,
-                    hint: "Check the address; where gossip is encrypted, give --cluster-key-file.")
+                    hint: "Check the address. If gossip is encrypted, specify --cluster-key-file.")
             }
             onJoined(node.settings.name)
             for await event in events { try await onEvent(event) }
@@ -57,7 +57,7 @@ struct GossipObserver {
         } catch {
             let reason = (error as? MembershipError)?.message ?? "\(error)"
             throw Fault(
-                .gossipNotRunning, "the observer has ended: \(reason)", hint: "Start it again.")
+                .gossipNotRunning, "the observer stopped: \(reason)", hint: "Start it again.")
         }
     }
 

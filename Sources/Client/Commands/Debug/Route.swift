@@ -21,7 +21,7 @@ enum Route {
         guard status == 0, let list else {
             throw Fault(
                 .joinFailed,
-                "\(remote.host) has no address: \(String(cString: gai_strerror(status)))")
+                "cannot resolve \(remote.host): \(String(cString: gai_strerror(status)))")
         }
         defer { freeaddrinfo(list) }
         var next: UnsafeMutablePointer<addrinfo>? = list
@@ -29,7 +29,7 @@ enum Route {
             if let host = host(on: info) { return ListenAddress(host: host, port: 0) }
             next = info.ai_next
         }
-        throw Fault(.joinFailed, "this machine has no way to \(remote.host)")
+        throw Fault(.joinFailed, "no route to \(remote.host)")
     }
 
     /// The local address of a UDP socket that is connected to a remote address.

@@ -23,7 +23,7 @@ enum EscapedText {
     ) throws(Fault) -> UInt8 {
         guard let letter = rest.popFirst() else {
             throw Fault(
-                .invalidUsage, "'\(text)' ends within an escape",
+                .invalidUsage, "incomplete escape sequence at the end of '\(text)'",
                 hint: #"Write \\ for a backslash."#)
         }
         switch letter {
@@ -37,14 +37,14 @@ enum EscapedText {
             guard digits.count == 2, let byte = UInt8(digits, radix: 16) else {
                 throw Fault(
                     .invalidUsage, #"\x needs two hexadecimal digits in '\#(text)'"#,
-                    hint: #"Write \x1f, for one."#)
+                    hint: #"For example: \x1f."#)
             }
             rest = rest.dropFirst(2)
             return byte
         default:
             throw Fault(
-                .invalidUsage, "there is no escape \\\(Character(Unicode.Scalar(letter)))",
-                hint: #"There are \n \t \r \0 \\ and \xHH."#)
+                .invalidUsage, "unknown escape sequence \\\(Character(Unicode.Scalar(letter)))",
+                hint: #"Valid escapes: \n \t \r \0 \\ and \xHH."#)
         }
     }
 }

@@ -73,7 +73,7 @@ struct LineFormat: Sendable, Equatable {
                 if let last = fields.last, last.end.isEmpty {
                     throw Fault(
                         .invalidUsage,
-                        "nothing stands between %\(last.field.rawValue) and %\(field.rawValue)",
+                        "missing separator between %\(last.field.rawValue) and %\(field.rawValue)",
                         hint: #"Put a separator between fields, such as '%k\t%v\n'."#)
                 }
                 fields.append((field, []))
@@ -90,19 +90,19 @@ struct LineFormat: Sendable, Equatable {
         for (number, field) in fields.enumerated() {
             guard readable.contains(field) else {
                 throw Fault(
-                    .invalidUsage, "%\(field.rawValue) cannot be produced",
-                    hint: "Formats of input have %k %v %s %h %p %T %d.")
+                    .invalidUsage, "%\(field.rawValue) is not valid in an input format",
+                    hint: "Valid input fields: %k %v %s %h %p %T %d.")
             }
             guard !fields[..<number].contains(field) else {
                 throw Fault(
-                    .invalidUsage, "%\(field.rawValue) stands twice in the format",
-                    hint: "Name each field once.")
+                    .invalidUsage, "%\(field.rawValue) appears twice in the format",
+                    hint: "Use each field only once.")
             }
         }
         guard fields.contains(.value) else {
             throw Fault(
-                .invalidUsage, "the format has no value",
-                hint: #"Write %v where the value stands, such as '%k\t%v\n'."#)
+                .invalidUsage, "the format has no value field",
+                hint: #"Add %v for the value, as in '%k\t%v\n'."#)
         }
     }
 
@@ -120,7 +120,7 @@ struct LineFormat: Sendable, Equatable {
             } else {
                 guard let position = Self.position(of: end, in: rest) else {
                     throw Mismatch(
-                        reason: "there is no '\(Self.text(end))' behind %\(field.rawValue)")
+                        reason: "missing '\(Self.text(end))' after %\(field.rawValue)")
                 }
                 content = rest[..<position]
                 rest = rest[(position + end.count)...]
@@ -140,18 +140,19 @@ struct LineFormat: Sendable, Equatable {
         case .headers: parts.headers = try headers(in: content)
         case .partition:
             guard let number = Int(text()), number >= 0 else {
-                throw Mismatch(reason: "'\(text())' is no partition")
+                throw Mismatch(reason: "invalid partition '\(text())'")
             }
             parts.partition = number
         case .milliseconds:
             guard let number = Int64(text()) else {
-                throw Mismatch(reason: "'\(text())' is no time in milliseconds")
+                throw Mismatch(reason: "invalid timestamp '\(text())': expected milliseconds")
             }
             parts.timestamp = Timestamp(milliseconds: number)
         case .time:
             let isNone = text() == RecordTemplate.noTime
             guard let time = isNone ? Timestamp.none : Timestamp(text: text()) else {
-                throw Mismatch(reason: "'\(text())' is no time such as 2026-01-31T10:00:00Z")
+                throw Mismatch(
+                    reason: "invalid timestamp '\(text())': expected the form 2026-01-31T10:00:00Z")
             }
             parts.timestamp = time
         // Rejected when the format was parsed.

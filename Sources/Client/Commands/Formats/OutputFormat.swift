@@ -16,6 +16,6 @@ enum OutputFormat: String, Sendable, CaseIterable, ExpressibleByArgument {
 struct OutputOptions: ParsableArguments {
     @Option(
         name: [.customShort("o"), .customLong("output")],
-        help: ArgumentHelp("How to print data.", valueName: "format"))
+        help: ArgumentHelp("Output format.", valueName: "format"))
     var format = OutputFormat.table
 }

@@ -51,7 +51,7 @@ struct RecordTemplate: Equatable, Sendable {
                 continue
             }
             guard let field = letter == "s" ? .value : Field(rawValue: letter) else {
-                throw Fault(.invalidUsage, "there is no field %\(letter)", hint: Self.fields)
+                throw Fault(.invalidUsage, "unknown field %\(letter)", hint: Self.fields)
             }
             try flush(&literal)
             pieces.append(.field(field))

@@ -6,7 +6,7 @@ internal import ArgumentParser
 struct CompletionCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "completion",
-        abstract: "Print the script that completes commands in a shell.",
+        abstract: "Print a shell completion script.",
         discussion: examples(
             "cordwood completion bash > ~/.local/share/bash-completion/completions/cordwood",
             "cordwood completion fish > ~/.config/fish/completions/cordwood.fish"))

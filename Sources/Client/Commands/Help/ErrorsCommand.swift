@@ -16,12 +16,12 @@ struct ErrorsCommand: ParsableCommand {
 /// `cordwood errors explain`.
 struct ErrorsExplainCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "explain", abstract: "Say what an error code means and what to do.",
+        commandName: "explain", abstract: "Explain an error code and how to resolve it.",
         usage: "cordwood errors explain CODE",
         discussion: examples(
             "cordwood errors explain CW-1007", "cordwood errors explain 5001 -o json"))
 
-    @Argument(help: "The code, with or without its CW-.")
+    @Argument(help: "The error code, with or without the CW- prefix.")
     var code: String
 
     @OptionGroup var output: OutputOptions
@@ -29,7 +29,7 @@ struct ErrorsExplainCommand: Verb {
     func perform(in session: Session) async throws {
         guard let known = ErrorCode(text: code) else {
             throw Fault(
-                .invalidArgument, "there is no error '\(Listing.printable(code))'",
+                .invalidArgument, "unknown error code '\(Listing.printable(code))'",
                 hint: "cordwood errors list")
         }
         if output.format != .table {

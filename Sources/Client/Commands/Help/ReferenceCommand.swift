@@ -8,7 +8,7 @@ internal import KafkaProtocol
 /// `cordwood reference`: prints the generated pages of `docs/reference`.
 struct ReferenceCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "reference", abstract: "Print a page of the reference.",
+        commandName: "reference", abstract: "Print a reference page.",
         usage: "cordwood reference cli|errors|kafka|metrics|openapi",
         discussion: examples(
             "cordwood reference cli > cli.md", "cordwood reference errors > errors.md"),
@@ -47,8 +47,8 @@ enum CommandReference {
             <!-- Written by scripts/generate-docs from the commands' own help. -->
             # The command line
 
-            Data goes to the standard output, and everything else to the standard error. Colours
-            and progress are for terminals, and `NO_COLOR` turns colours off.
+            Data is written to standard output, and messages to standard error. Colours and
+            progress are shown only on terminals; `NO_COLOR` disables colours.
 
             ## Exit status
 
@@ -61,46 +61,47 @@ enum CommandReference {
         }
         page += """
 
-            A failure is said in three lines: what happened with its [code](errors.md), why, and
-            what to try. A reader that goes away, as in `cordwood consume logs | head`, is no
-            failure, and neither is Ctrl-C with `consume --follow`.
+            An error is reported in three lines: the message with its [code](errors.md), the cause,
+            and a suggested fix. A closed pipe, as in `cordwood consume logs | head`, is not an
+            error, and neither is Ctrl-C with `consume --follow`.
 
             ## Environment variables
 
             | variable | meaning |
             | --- | --- |
-            | `CORDWOOD_SERVER` | the address of the server, for the commands that ask one |
-            | `CORDWOOD_CLIENT_CA`, `CORDWOOD_CLIENT_CERT`, `CORDWOOD_CLIENT_KEY` | the files for TLS of the commands that ask a server |
+            | `CORDWOOD_SERVER` | the server address for client commands |
+            | `CORDWOOD_CLIENT_CA`, `CORDWOOD_CLIENT_CERT`, `CORDWOOD_CLIENT_KEY` | the TLS files \
+            for client commands |
             | `CORDWOOD_CLIENT_USER` | the user that these commands authenticate as |
             | `CORDWOOD_CLIENT_PASSWORD_FILE` | a file with the password of that user |
-            | `CORDWOOD_CLIENT_PASSWORD` | the password itself, if no file is named |
+            | `CORDWOOD_CLIENT_PASSWORD` | the password itself, if no file is specified |
             | `CORDWOOD_CONFIG` | the configuration file of `serve` and `config` |
             | `CORDWOOD_…` | any [setting](settings.md) of a server, such as `CORDWOOD_DATA_DIR` |
             | `XDG_CONFIG_HOME` | the directory of `cordwood/client.yaml`; `~/.config` by default |
-            | `NO_COLOR` | no colours |
+            | `NO_COLOR` | disables colours |
 
             \(clientFile)
 
-            ## Same bytes back
+            ## Record delimiters
 
-            `produce` cuts its input at each newline (`--delimiter` names another end) and stores
-            what stands between as the value, byte for byte; `consume` prints each value and a
-            newline. A file that does not end in a newline is produced with `--file` so that its
-            last record carries a header named `\(RecordPrinter.unterminatedHeader)`, behind which
-            `consume` prints no newline. Lines that come in without `--file` are lines: the last one
-            counts as whole. Several files into one partition come out as `cat` would print them.
+            `produce` splits its input at each newline, or at `--delimiter`, and stores each
+            part unchanged as a record value; `consume` prints each value and a
+            newline. With `--file`, if the file does not end in a newline, its
+            last record carries a header named `\(RecordPrinter.unterminatedHeader)`, after which
+            `consume` prints no newline. Without `--file`, an unterminated last line is treated as
+            complete. Files produced to one partition are consumed as `cat` would print them.
 
-            ## A topic that does not exist
+            ## Automatic topic creation
 
-            `produce` creates it, and says so, if the server is on this machine: there a name is
-            more likely new than misspelt. On any other server it is an error that proposes
-            `--create`. `--create` and `--no-create` settle it either way.
+            On a local server, `produce` creates a missing topic and reports that. On a remote
+            server, where the name is more likely a typo, it fails and suggests `--create`.
+            `--create` and `--no-create` override this default.
 
             ## JSON
 
-            With `-o json` a command prints one JSON value, with `-o jsonl` an object a line; names
-            are stable. Keys and values of records are `key` and `value` where they are UTF-8, and
-            `key_base64` and `value_base64` where they are not.
+            With `-o json` a command prints one JSON value, with `-o jsonl` one object per line.
+            Field names are stable. Record keys and values are in `key` and `value` if they are
+            valid UTF-8, and in `key_base64` and `value_base64` otherwise.
 
             """
         return page + commandSections()
@@ -126,21 +127,21 @@ enum CommandReference {
     private static let clientFile = """
         ## `client.yaml`
 
-        The commands that ask a server read `~/.config/cordwood/client.yaml` if it exists.
+        Client commands read `~/.config/cordwood/client.yaml` if it exists.
         [Security](../guides/security.md#the-cordwood-command) shows an example.
 
         | key | option | variable |
         | --- | --- | --- |
-        | `server`, a text or a list | `--server` | `CORDWOOD_SERVER` |
+        | `server`, a string or a list | `--server` | `CORDWOOD_SERVER` |
         | `tls.ca` | `--tls-ca` | `CORDWOOD_CLIENT_CA` |
         | `tls.cert` | `--tls-cert` | `CORDWOOD_CLIENT_CERT` |
         | `tls.key` | `--tls-key` | `CORDWOOD_CLIENT_KEY` |
         | `auth.user` | `--auth-user` | `CORDWOOD_CLIENT_USER` |
         | `auth.password_file` | `--auth-password-file` | `CORDWOOD_CLIENT_PASSWORD_FILE` |
 
-        Options come before variables, and these before the file. A certificate and its key are
-        always taken from the same place. The file's user is ignored if an option or a variable
-        names a certificate. Paths are relative to the file.
+        Options override variables, which override the file. A certificate and its key are
+        always taken from the same source. The file's user is ignored if an option or a variable
+        specifies a certificate. Paths are relative to the file.
         """
 
     /// All commands that the help shows, each after its parent.
@@ -160,8 +161,9 @@ enum CommandReference {
 /// The page `docs/reference/errors.md`, generated from the error codes.
 enum ErrorReference {
     private static let groups = [
-        (1, "The request"), (2, "The disk"), (3, "The server"), (4, "The configuration"),
-        (5, "Between client and server"), (6, "The command line"),
+        (1, "Request errors"), (2, "Storage errors"), (3, "Server errors"),
+        (4, "Configuration errors"),
+        (5, "Connection errors"), (6, "Command-line errors"),
     ]
 
     static func markdown() -> String {
@@ -169,9 +171,9 @@ enum ErrorReference {
             <!-- Written by scripts/generate-docs from Sources/Base/Faults. -->
             # Errors
 
-            Each failure has a number that is never given another meaning; server, client, command
-            line and logs share them. `cordwood errors explain CODE` prints what stands here. The
-            exit status is that of the command line.
+            Error codes are stable and never reused. The server, client, command line and logs
+            use the same codes. `cordwood errors explain CODE` prints an entry of this page. The
+            exit status applies to the `cordwood` command.
 
             """
         for (group, title) in groups {
@@ -200,15 +202,14 @@ enum KafkaReference {
     static func markdown() -> String {
         var page = """
             <!-- Written by scripts/generate-docs from schemas/kafka. -->
-            # Kafka's requests and their versions
+            # Supported Kafka API versions
 
-            What ApiVersions answers: clients choose the newest version that both sides know. A
-            request that is not listed closes the connection, as with Kafka; the server's log says
-            which it was. [Cordwood with Kafka's clients](../guides/kafka-clients.md) says what
-            works, and what does not.
+            ApiVersions returns this list, and clients choose the newest version that both sides
+            support. As in Kafka, any other request closes the connection; the server logs it. See
+            [Kafka clients](../guides/kafka-clients.md) for supported and unsupported features.
 
-            Produce is listed from version 0, as older clients do not compress otherwise, and
-            served from version 3 on.
+            Produce is advertised from version 0, because older clients otherwise disable
+            compression, but requires version 3 or later.
 
             | key | request | versions |
             | ---: | --- | --- |

@@ -9,7 +9,7 @@ struct VersionCommand: Verb {
         commandName: "version", abstract: "Print the version.",
         discussion: examples("cordwood version", "cordwood version --json"))
 
-    @Flag(help: "Print it as JSON, with the protocols that are spoken.")
+    @Flag(help: "Print JSON, including the supported protocols.")
     var json = false
 
     func perform(in session: Session) async throws {

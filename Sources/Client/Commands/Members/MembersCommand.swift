@@ -9,13 +9,14 @@ internal import Faults
 struct MembersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "members",
-        abstract: "List the members of gossip, and send them events and queries.",
+        abstract: "Manage gossip members, and send events and queries.",
         discussion: examples(
             "cordwood members list",
             "cordwood members join 10.0.0.7:8401",
             """
-            Servers find and watch each other by gossip, in the protocol of Serf; its own agent can \
-            join them. The server that is named, or the one on this machine, carries it out.
+            Servers discover and monitor each other with Serf's gossip protocol, so Serf agents \
+            can join them. These commands run on the specified server, or on the local one by \
+            default.
             """),
         subcommands: [
             MembersListCommand.self, MembersJoinCommand.self, MembersLeaveCommand.self,
@@ -28,20 +29,22 @@ struct MembersCommand: ParsableCommand {
 /// `cordwood members join`.
 struct MembersJoinCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "join", abstract: "Let the server join members, and through them all others.",
+        commandName: "join",
+        abstract: "Join the server to a gossip cluster through existing members.",
         usage: "cordwood members join ADDRESS... [options]",
         discussion: examples(
             "cordwood members join 10.0.0.7:8401",
             "cordwood members join seeds.example.org --replay -o json",
             """
-            Port 8401 where none is named. A server joins the members of gossip.seeds by itself, and \
-            again after it has lost all others; this is for what the settings do not know.
+            The default port is 8401. A server joins gossip.seeds automatically, and rejoins after \
+            losing contact with all members. Use this command for addresses that are not \
+            configured.
             """))
 
-    @Argument(help: ArgumentHelp("Where members gossip.", valueName: "address"))
+    @Argument(help: ArgumentHelp("Gossip addresses of existing members.", valueName: "address"))
     var addresses: [String]
 
-    @Flag(help: "Also deliver the user events that were sent before.")
+    @Flag(help: "Also deliver past user events.")
     var replay = false
 
     @OptionGroup var output: OutputOptions
@@ -78,12 +81,13 @@ struct MembersLeaveCommand: Verb {
         discussion: examples(
             "cordwood members leave", "cordwood members leave --server 10.0.0.7:8400 --yes",
             """
-            The other members list it as left, not as failed. It stays in its cluster, and continues \
-            to serve and replicate records. To take a server out of a cluster, use `cordwood cluster \
-            drain` and `cordwood cluster remove`. A server that is stopped leaves gossip by itself.
+            The other members list it as left, not as failed. It stays in its cluster, and \
+            continues to serve and replicate records. To take a server out of a cluster, use \
+            `cordwood cluster drain` and `cordwood cluster remove`. A server that is stopped \
+            leaves gossip automatically.
             """))
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions
@@ -103,20 +107,20 @@ struct MembersLeaveCommand: Verb {
 /// `cordwood members force-leave`.
 struct MembersForceLeaveCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "force-leave", abstract: "Let a failed member count as left.",
+        commandName: "force-leave", abstract: "Mark a failed member as left.",
         usage: "cordwood members force-leave NAME [--prune] [options]",
         discussion: examples(
             "cordwood members force-leave node-7",
             "cordwood members force-leave node-7 --prune",
             """
-            Others try to reach a failed member for a day; one that has left they do not. A member \
-            that is alive contradicts, and stays.
+            Members try to reconnect to a failed member for a day, but not to one that has left. A \
+            live member refutes the change and remains in the cluster.
             """))
 
     @Argument(help: "The member.")
     var name: String
 
-    @Flag(help: "Forget it as well, in place of keeping it as left for a day.")
+    @Flag(help: "Remove the member immediately instead of listing it as left for a day.")
     var prune = false
 
     @OptionGroup var connection: ClientOptions
@@ -125,7 +129,7 @@ struct MembersForceLeaveCommand: Verb {
         try await connection.withClient(in: session) { client in
             try await client.forceLeave(name, prune: prune)
         }
-        session.console.say("told all members that \(Listing.printable(name)) is gone")
+        session.console.say("announced to all members that \(Listing.printable(name)) has left")
     }
 }
 
@@ -138,14 +142,14 @@ struct MembersEventCommand: Verb {
             "cordwood members event deploy v1.2.3",
             "cordwood members event deploy v1.2.3 --coalesce",
             """
-            Name and payload have at most 512 bytes. Servers of Cordwood pass events on and do nothing \
-            with them; agents of Serf and programs of yours may.
+            The name and payload are limited to 512 bytes. Cordwood servers only forward events; \
+            Serf agents and your own programs can handle them.
             """))
 
     @Argument(help: "The event's name.")
     var name: String
 
-    @Argument(help: "Its content; - reads it from the standard input.")
+    @Argument(help: "The payload; - reads it from standard input.")
     var payload: String?
 
     @Flag(help: "Members may drop all but the latest event of this name.")
@@ -166,19 +170,19 @@ struct MembersEventCommand: Verb {
 /// `cordwood members rtt`.
 struct MembersRoundTripCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "rtt", abstract: "Estimate the time of a packet to a member and back.",
+        commandName: "rtt", abstract: "Estimate the round-trip time between members.",
         usage: "cordwood members rtt MEMBER [MEMBER] [options]",
         discussion: examples(
             "cordwood members rtt node-2", "cordwood members rtt node-2 node-3 -o json",
             """
-            Nothing is sent: members learn their places in the network from the times that their probes \
-            take, and the distance of two places is the estimate. It settles within some minutes.
+            No packet is sent: the estimate is the distance between network coordinates, which \
+            members compute from probe latencies. It converges within a few minutes.
             """))
 
     @Argument(help: "A member.")
     var member: String
 
-    @Argument(help: "Another one. (default: the server that is asked)")
+    @Argument(help: "A second member. (default: the queried server)")
     var other: String?
 
     @OptionGroup var output: OutputOptions

@@ -8,14 +8,14 @@ internal import Foundation
 /// `cordwood members keys`.
 struct MembersKeysCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "keys", abstract: "See and change the keys that gossip is encrypted with.",
+        commandName: "keys", abstract: "Manage gossip encryption keys.",
         discussion: examples(
             "openssl rand -base64 32 > new.key && cordwood members keys install --file new.key",
             "cordwood members keys list",
             """
-            Keys are changed in three steps: install the new one, use it, remove the old one. Each step \
-            is safe once every member has done the one before. A key is read from a file or from the \
-            standard input, never from the command line, and is shown as its fingerprint only.
+            Rotate keys in three steps: install the new key, use it, remove the old key. Each step \
+            is safe once every member has completed the previous one. Keys are read from a file or \
+            standard input, never from the command line, and only their fingerprints are shown.
             """),
         subcommands: [
             MembersKeysListCommand.self, MembersKeysInstallCommand.self, MembersKeysUseCommand.self,
@@ -26,12 +26,10 @@ struct MembersKeysCommand: ParsableCommand {
 /// `cordwood members keys list`.
 struct MembersKeysListCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Show which keys how many members have, by fingerprint.",
+        commandName: "list", abstract: "List key fingerprints and how many members have each key.",
         discussion: examples(
             "cordwood members keys list", "cordwood members keys list -o json",
-            """
-            A fingerprint is the beginning of the key's SHA-256: base64 -d < new.key | sha256sum.
-            """))
+            "A fingerprint is a prefix of the key's SHA-256: base64 -d < new.key | sha256sum."))
 
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
@@ -50,7 +48,7 @@ struct MembersKeysListCommand: Verb {
 /// `cordwood members keys install`.
 struct MembersKeysInstallCommand: Verb {
     static let configuration = KeyStep.configuration(
-        "install", "Let every member have a key, and understand what is encrypted with it.")
+        "install", "Install a key on all members, for decryption.")
 
     @OptionGroup var key: KeyOptions
     @OptionGroup var connection: ClientOptions
@@ -63,7 +61,7 @@ struct MembersKeysInstallCommand: Verb {
 /// `cordwood members keys use`.
 struct MembersKeysUseCommand: Verb {
     static let configuration = KeyStep.configuration(
-        "use", "Let every member encrypt with a key that all of them have.")
+        "use", "Make an installed key the encryption key of all members.")
 
     @OptionGroup var key: KeyOptions
     @OptionGroup var connection: ClientOptions
@@ -76,7 +74,7 @@ struct MembersKeysUseCommand: Verb {
 /// `cordwood members keys remove`.
 struct MembersKeysRemoveCommand: Verb {
     static let configuration = KeyStep.configuration(
-        "remove", "Let every member forget a key that none of them uses.")
+        "remove", "Remove an unused key from all members.")
 
     @OptionGroup var key: KeyOptions
     @OptionGroup var connection: ClientOptions
@@ -90,7 +88,7 @@ struct MembersKeysRemoveCommand: Verb {
 struct KeyOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "The file with the key, in base64. (default: the standard input)", valueName: "path"),
+            "File containing the key in base64. (default: standard input)", valueName: "path"),
         completion: .file())
     var file: String?
 
@@ -101,16 +99,17 @@ struct KeyOptions: ParsableArguments {
     func read(in session: Session) async throws -> [UInt8] {
         if file == nil, session.input.isTerminal {
             throw Fault(
-                .invalidUsage, "no key is given",
-                hint: "Name its file with --file, or pipe it in: it must not be seen.")
+                .invalidUsage, "no key specified",
+                hint: "Use --file or a pipe; a terminal would display the key.")
         }
         let input = try file.map { try Input.file($0) } ?? session.input
         let bytes = try await input.readAll(limit: Self.sizeMax)
         let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
         guard let key = Data(base64Encoded: text), [16, 24, 32].contains(key.count) else {
             throw Fault(
-                .inputUnreadable, "\(input.name) has no key: base64 of 16, 24 or 32 bytes",
-                hint: "Make one with: openssl rand -base64 32")
+                .inputUnreadable,
+                "\(input.name) contains no valid key: expected 16, 24 or 32 bytes in base64",
+                hint: "Generate one with: openssl rand -base64 32")
         }
         return [UInt8](key)
     }
@@ -140,7 +139,7 @@ enum KeyStep {
             try await client.changeKey(action, key)
         }
         try judge(outcome, session)
-        session.console.say("\(done) at \(HumanText.noun(outcome.askedCount, "member"))")
+        session.console.say("\(done) on \(HumanText.noun(outcome.askedCount, "member"))")
     }
 
     /// Prints the members that failed, and throws unless all members succeeded.
@@ -152,7 +151,9 @@ enum KeyStep {
             let count = max(outcome.failures.count, outcome.askedCount - outcome.answeredCount)
             throw Fault(
                 .keysDiffer,
-                "\(HumanText.noun(count, "member")) of \(outcome.askedCount) did not do it")
+                """
+                the operation failed on \(HumanText.noun(count, "member")) of \(outcome.askedCount)
+                """)
         }
     }
 }

@@ -7,21 +7,21 @@ internal import Faults
 /// `cordwood members list`.
 struct MembersListCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the members as the server knows them.",
+        commandName: "list", abstract: "List the members known to the server.",
         discussion: examples(
             "cordwood members list", "cordwood members list --status failed -o json",
             """
-            A member is alive, leaving, left or failed; SINCE counts from when this server saw it become \
-            so. Members without GRPC are no servers of Cordwood, or say nothing of where they are \
-            reached from elsewhere.
+            A member is alive, leaving, left or failed. SINCE is the time since this server \
+            observed that status. GRPC is empty for members that are not Cordwood servers or \
+            advertise no remotely reachable address.
             """))
 
     @Option(
-        help: ArgumentHelp("Only members that are so; may be repeated.", valueName: "status"),
+        help: ArgumentHelp("Only members with this status; may be repeated.", valueName: "status"),
         transform: MemberStatusText.option)
     var status: [ClusterMember.Status] = []
 
-    @Flag(name: .shortAndLong, help: "Go on with each change, until Ctrl-C.")
+    @Flag(name: .shortAndLong, help: "Keep printing changes until Ctrl-C.")
     var follow = false
 
     @OptionGroup var output: OutputOptions
@@ -30,8 +30,8 @@ struct MembersListCommand: Verb {
     func check() throws(Fault) {
         if follow, !status.isEmpty {
             throw Fault(
-                .invalidUsage, "--follow tells of all members, whatever their status",
-                hint: "Leave --status out.")
+                .invalidUsage, "--follow and --status cannot be used together",
+                hint: "Omit --status.")
         }
     }
 
@@ -72,7 +72,8 @@ enum MemberStatusText {
     static func option(_ text: String) throws -> ClusterMember.Status {
         let status = ClusterMember.Status(rawValue: text.lowercased())
         guard [.alive, .leaving, .left, .failed].contains(status) else {
-            throw ValidationError("members are alive, leaving, left or failed, not '\(text)'")
+            throw ValidationError(
+                "the status must be alive, leaving, left or failed, not '\(text)'")
         }
         return status
     }

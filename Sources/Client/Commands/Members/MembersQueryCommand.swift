@@ -8,20 +8,20 @@ internal import Synchronization
 /// `cordwood members query`.
 struct MembersQueryCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "query", abstract: "Ask all members, or some, and show what they answer.",
+        commandName: "query", abstract: "Send a query to members and print their responses.",
         usage: "cordwood members query NAME [PAYLOAD | -] [options]",
         discussion: examples(
             "cordwood members query uptime", "cordwood members query load --tag role=db -o json",
             """
-            Each member acknowledges; those that know the query answer too. Servers of Cordwood answer \
-            none; agents of Serf do with their event handlers. Answers are waited for as long as --wait \
-            says: by default 3.2 s for up to nine members, and longer for more.
+            Every member acknowledges the query, and members with a handler for it also respond. \
+            Cordwood servers have no handlers; Serf agents use their event handlers. --wait sets \
+            the timeout: by default 3.2 s for up to nine members, and longer for larger clusters.
             """))
 
     @Argument(help: "The query's name.")
     var name: String
 
-    @Argument(help: "Its content; - reads it from the standard input.")
+    @Argument(help: "The payload; - reads it from standard input.")
     var payload: String?
 
     @Option(help: ArgumentHelp("Only this member; may be repeated.", valueName: "name"))
@@ -29,21 +29,21 @@ struct MembersQueryCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
-            "Only members with a tag that this expression finds something in; may be repeated.",
+            "Only members whose tag contains a match for this expression; may be repeated.",
             valueName: "tag=regex"),
         transform: TagFilter.init)
     var tag: [TagFilter] = []
 
-    @Flag(help: "Ask for no acknowledgements.")
+    @Flag(help: "Do not request acknowledgements.")
     var noAck = false
 
     @Option(
         help: ArgumentHelp(
-            "By how many other members each answer is sent as well: 0 to 8.", valueName: "number"))
+            "Number of other members that relay each response: 0 to 8.", valueName: "number"))
     var relay = 0
 
     @Option(
-        help: ArgumentHelp("How long answers are waited for, up to 60s.", valueName: "duration"),
+        help: ArgumentHelp("How long to wait for responses, up to 60s.", valueName: "duration"),
         transform: DurationText.duration)
     var wait: Duration?
 
@@ -57,7 +57,7 @@ struct MembersQueryCommand: Verb {
 
         init(_ text: String) throws {
             guard let pair = NameAndValue(text) else {
-                throw ValidationError("a tag is written tag=regex, such as role=^db$")
+                throw ValidationError("expected tag=regex, such as role=^db$")
             }
             (tag, expression) = (pair.name, pair.value)
         }
@@ -66,7 +66,8 @@ struct MembersQueryCommand: Verb {
     func check() throws(Fault) {
         if Set(tag.map(\.tag)).count != tag.count {
             throw Fault(
-                .invalidUsage, "a tag is named twice", hint: "Put both into one expression: a|b")
+                .invalidUsage, "a tag is specified twice",
+                hint: "Combine both in one expression: a|b")
         }
     }
 
@@ -133,17 +134,17 @@ final class MemberAnswers: Sendable {
 struct MembersReachabilityCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "reachability",
-        abstract: "Ask every member to acknowledge, and show who does not.",
+        abstract: "Test whether every member is reachable by gossip.",
         discussion: examples(
             "cordwood members reachability", "cordwood members reachability --wait 10s -o json",
             """
-            Finds members that probes still reach and packets of others do not. Exits with \
+            Finds members that respond to probes but do not receive gossip messages. Exits with \
             status 5 if a member that is considered alive did not acknowledge in time.
             """))
 
     @Option(
         help: ArgumentHelp(
-            "How long acknowledgements are waited for, up to 60s.", valueName: "duration"),
+            "How long to wait for acknowledgements, up to 60s.", valueName: "duration"),
         transform: DurationText.duration)
     var wait: Duration?
 
@@ -164,9 +165,11 @@ struct MembersReachabilityCommand: Verb {
                 .deadlineExceeded,
                 "\(HumanText.noun(silent.count, "member")) of \(rows.count) did not acknowledge: "
                     + Listing.printable(silent.joined(separator: ", ")),
-                hint: "Ask again, with --wait 10s; a member that is gone becomes failed by itself.")
+                hint: """
+                    Retry with --wait 10s. A member that is down is marked as failed automatically.
+                    """)
         }
-        session.console.say("all of \(HumanText.noun(rows.count, "member")) acknowledged")
+        session.console.say("\(HumanText.noun(rows.count, "member")) acknowledged, none missing")
     }
 
     /// The members that were asked, and the time until each acknowledgement.

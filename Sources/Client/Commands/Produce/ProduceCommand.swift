@@ -9,19 +9,19 @@ internal import Faults
 struct ProduceCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "produce",
-        abstract: "Append records to a topic: one a line, from the standard input or a file.",
+        abstract: "Produce records from standard input or a file, one per line.",
         usage: "cordwood produce TOPIC [options]",
         discussion: examples(
             #"echo '{"id":1}' | cordwood produce orders -k u42"#,
             "cordwood produce logs --file /var/log/syslog",
             """
-            With --file, the bytes can be had back exactly: `cordwood consume TOPIC` prints what
-            the file held, even where its last line has no newline (that record carries a
-            header named \(RecordPrinter.unterminatedHeader)). Order holds within a
-            partition, so a file of which the order counts goes to one partition: -p 0.
+            With --file, `cordwood consume TOPIC` reproduces the file exactly, even if its last \
+            line has no newline (that record carries a header named \
+            \(RecordPrinter.unterminatedHeader)). Order is preserved only within a partition; use \
+            -p 0 to keep a file's lines in order.
 
-            A topic that does not exist is created if the server is on this machine, and with
-            --create on any other.
+            A missing topic is created automatically on a local server, and with --create on a \
+            remote one.
             """))
 
     @Argument(help: "The topic to append to.")
@@ -29,48 +29,51 @@ struct ProduceCommand: Verb {
 
     @Option(
         name: [.short, .long],
-        help: ArgumentHelp("The key of all records; equal keys go to one partition."))
+        help: ArgumentHelp("The key for all records; equal keys go to the same partition."))
     var key: String?
 
     @Option(
         name: [.customShort("H"), .long],
-        help: ArgumentHelp("A header of all records; may be repeated.", valueName: "name=value"),
+        help: ArgumentHelp(
+            "A header to add to all records; may be repeated.", valueName: "name=value"),
         transform: HeaderText.header)
     var header: [Record.Header] = []
 
     @Option(
         name: .long,
-        help: ArgumentHelp("Read this file; - is the standard input, taken as a file."),
+        help: ArgumentHelp("Read this file; - treats standard input as a file."),
         completion: .file())
     var file: String?
 
     @Option(
         name: [.short, .long],
         help: ArgumentHelp(
-            #"How lines are made up, such as '%k\t%v\n': %k %v %h %p %T %d. Blank lines that do not match are skipped."#
+            #"Input format, such as '%k\t%v\n'. Fields: %k %v %h %p %T %d. Blank lines that do not match are skipped."#
         ))
     var format: String?
 
     @Option(
         name: [.customShort("D"), .long],
-        help: ArgumentHelp(#"What ends a record (default: '\n')."#, valueName: "text"))
+        help: ArgumentHelp(#"Record delimiter (default: '\n')."#, valueName: "text"))
     var delimiter: String?
 
-    @Option(name: [.short, .long], help: "The partition; by key, or in turn, where none is named.")
+    @Option(
+        name: [.short, .long],
+        help: "The partition. If omitted, it is chosen by key, or round-robin.")
     var partition: Int?
 
-    @Flag(help: "Take all of the input as one record.")
+    @Flag(help: "Produce the entire input as one record.")
     var whole = false
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Whether to create a topic that does not exist. (default: on this machine only)")
+        help: "Create the topic if it does not exist. (default: only on a local server)")
     var create: Bool?
 
     @Option(help: "Compression codec.")
     var compression = CompressionName.none
 
-    @Flag(help: "Never write a record twice, at the price of giving up when the server is lost.")
+    @Flag(help: "Never write a record twice: fail instead of retrying if the connection is lost.")
     var atMostOnce = false
 
     @OptionGroup var output: OutputOptions
@@ -82,22 +85,22 @@ struct ProduceCommand: Verb {
         }
         if whole, format != nil || delimiter != nil {
             try refuse(
-                "--whole takes the input as it is", try: "Leave --format and --delimiter out.")
+                "--whole does not split or parse the input", try: "Omit --format and --delimiter.")
         }
         if format != nil, delimiter != nil {
             try refuse(
-                "the format's end is the delimiter",
-                try: #"Write the delimiter behind the last field: -f '%k\t%v\n'."#)
+                "--format and --delimiter cannot be used together",
+                try: #"Put the delimiter after the last field: -f '%k\t%v\n'."#)
         }
         let line = try lineFormat()
         if line.hasKey, key != nil {
             try refuse(
-                "the key comes from the format and from --key", try: "Leave one of them out.")
+                "the key is set by both --format and --key", try: "Omit one of them.")
         }
         if line.hasPartition, partition != nil {
             try refuse(
-                "the partition comes from the format and from --partition",
-                try: "Leave one of them out.")
+                "the partition is set by both --format and --partition",
+                try: "Omit one of them.")
         }
     }
 
@@ -108,7 +111,7 @@ struct ProduceCommand: Verb {
         guard bytes != [] else {
             throw Fault(
                 .invalidUsage, "the delimiter is empty",
-                hint: "Use --whole for one record of all bytes.")
+                hint: "Use --whole to produce the entire input as one record.")
         }
         return LineFormat(delimiter: bytes ?? [0x0a])
     }
@@ -124,7 +127,7 @@ struct ProduceCommand: Verb {
                     "note: \(topic.name) has \(count) partitions; -p 0 keeps the lines in order")
             }
             if input.isTerminal, !whole {
-                session.console.remark("each line is a record; Ctrl-D ends")
+                session.console.remark("each line is a record; press Ctrl-D to finish")
             }
             let feeder = try RecordFeeder(self, input: input, console: session.console)
             return try await client.withProducer(topic.name, options(for: topic)) { producer in
@@ -187,8 +190,8 @@ struct ProduceCommand: Verb {
     ) async throws {
         if summary.repeatedCount > 0 {
             session.console.say(
-                "note: the server was lost, and \(HumanText.noun(summary.repeatedCount, "record")) "
-                    + "may be stored twice")
+                "note: the connection was lost, and "
+                    + "\(HumanText.noun(summary.repeatedCount, "record")) may be stored twice")
         }
         switch output.format {
         case .table:
@@ -245,7 +248,7 @@ enum HeaderText {
     /// Parses text such as `type=created`.
     static func header(_ text: String) throws -> Record.Header {
         guard let pair = NameAndValue(text) else {
-            throw ValidationError("a header is written name=value")
+            throw ValidationError("expected a header in the form name=value")
         }
         return Record.Header(pair.name, Array(pair.value.utf8))
     }

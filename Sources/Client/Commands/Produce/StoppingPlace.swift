@@ -19,16 +19,16 @@ struct StoppingPlace: Equatable {
     var text: String {
         var parts: [String] = []
         if before + behind > 0 {
-            let others = behind > 0 ? ", and \(behind) behind it" : ""
+            let others = behind > 0 ? ", and \(behind) after it" : ""
             parts.append("Stored: the \(HumanText.noun(before, "record")) before it\(others).")
         } else if !mayBeStored {
-            parts.append("Nothing is stored.")
+            parts.append("No records were stored.")
         }
         if mayBeStored {
-            parts.append("The answer for its batch is missing, so the batch may be stored as well.")
+            parts.append("Its batch was not acknowledged, but may have been stored.")
         }
         if let file, before > 0 {
-            parts.append("Go on with: tail -n +\(before + skipped + 1) \(file)")
+            parts.append("Resume with: tail -n +\(before + skipped + 1) \(file)")
         }
         return parts.joined(separator: " ")
     }
@@ -49,7 +49,7 @@ extension CordwoodError {
     /// - Parameter input: The input's name.
     func stopping(at place: StoppingPlace, of input: String) -> CordwoodError {
         var error = self
-        let outcome = place.mayBeStored ? "may not be stored" : "was not stored"
+        let outcome = place.mayBeStored ? "may not have been stored" : "was not stored"
         error.message = "record \(place.before + 1) of \(input) \(outcome): \(message)"
         error.hint = [hint, place.text].filter { !$0.isEmpty }.joined(separator: " ")
         return error

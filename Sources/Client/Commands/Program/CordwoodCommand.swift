@@ -12,8 +12,8 @@ struct CordwoodCommand: ParsableCommand {
             "cordwood dev",
             #"echo '{"id":1}' | cordwood produce orders -k u42"#,
             """
-            Data goes to the standard output and nothing else does. Exit status: 0 success, \
-            1 failed, 2 wrong usage, 3 not found, 4 denied, 5 timeout, 6 unavailable.
+            Only data is written to standard output. Exit status: 0 success, 1 failure, 2 usage \
+            error, 3 not found, 4 access denied, 5 timeout, 6 unavailable.
             """),
         version: Version.number,
         subcommands: [

@@ -26,7 +26,9 @@ struct ErrorReport: Equatable {
         let known = ErrorCode(rawValue: error.code.rawValue)
         message = error.message
         code = "\(error.code)"
-        why = known?.cause ?? "The server is newer than this program and knows more errors."
+        why =
+            known?.cause
+            ?? "The server is newer than this client and returned an unknown error code."
         remedy = error.hint.isEmpty ? known?.remedy ?? "cordwood version" : error.hint
         status = known.map(ProgramStatus.init) ?? .failed
     }

@@ -54,15 +54,15 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
         switch self {
         case .success: "done"
         case .failed: "failed"
-        case .usage: "the command line could not be understood, or needs a confirmation"
+        case .usage: "invalid usage, or confirmation required"
         case .notFound:
-            "a topic, partition, offset, group, member, user or transactional id is not there"
-        case .denied: "not allowed"
-        case .timeout: "no answer in time"
+            "topic, partition, offset, group, member, user or transactional id not found"
+        case .denied: "access denied"
+        case .timeout: "timed out"
         case .unavailable:
-            "no server answers, it takes no work now, stored records are damaged, or the cluster is "
-                + "unhealthy"
-        case .interrupted: "ended by Ctrl-C or a signal"
+            "the server is unreachable or unavailable, stored records are damaged, or the "
+                + "cluster is unhealthy"
+        case .interrupted: "interrupted by Ctrl-C or a signal"
         }
     }
 }

@@ -20,7 +20,7 @@ enum UsageError {
         if message.hasSuffix(".") { message.removeLast() }
         var report = ErrorReport(
             Fault(.invalidUsage, message.prefix(1).lowercased() + message.dropFirst()))
-        report.why = "It is used as: \(usage(of: command, path))"
+        report.why = "Usage: \(usage(of: command, path))"
         report.remedy = "\(name) --help"
         return report
     }
@@ -29,7 +29,7 @@ enum UsageError {
         _ word: String, after name: String, among names: [String]
     ) -> ErrorReport {
         var report = ErrorReport(
-            Fault(.invalidUsage, "there is no command '\(name) \(word)'"))
+            Fault(.invalidUsage, "unknown command '\(name) \(word)'"))
         report.why = "The commands of \(name) are: \(names.joined(separator: ", "))."
         let nearest = NearestName.find(word, among: names)
         report.remedy = nearest.map { "\(name) \($0)" } ?? "\(name) --help"

@@ -32,6 +32,6 @@ func optionValue<Value>(_ read: () throws(Fault) -> Value) throws -> Value {
     do throws(Fault) {
         return try read()
     } catch {
-        throw ValidationError(error.message + (error.hint.map { "; give \($0)" } ?? ""))
+        throw ValidationError(error.message + (error.hint.map { "; expected \($0)" } ?? ""))
     }
 }

@@ -31,8 +31,9 @@ struct DevCertificates: Sendable, Equatable {
         let settings = try first.load().settings
         guard settings.tls == TLSSettings() else {
             throw Fault(
-                .invalidUsage, "--tls makes certificates of its own, and the settings name others",
-                hint: "Leave out --tls, or all settings that begin with tls.")
+                .invalidUsage,
+                "--tls generates certificates and conflicts with the configured TLS settings",
+                hint: "Omit --tls, or remove all tls.* settings.")
         }
         let data = URL(fileURLWithPath: settings.dataDirectory).standardizedFileURL.path
         let made = DevCertificates(directory: "\(data)/\(folder)")

@@ -18,8 +18,8 @@ enum DevCluster {
     static func settings(_ count: Int, like single: Settings) throws(Fault) -> [Settings] {
         guard single.gossip.bind != nil else {
             throw Fault(
-                .invalidValue, "the servers of a cluster find each other by gossip",
-                hint: "Leave out --gossip none.")
+                .invalidValue, "a cluster requires gossip",
+                hint: "Omit --gossip none.")
         }
         var first = single
         first.foundingServers = count
@@ -58,7 +58,7 @@ enum DevCluster {
         address.port += place * portStep
         guard address.port <= UInt16.max else {
             throw Fault(
-                .invalidValue, "there is no port \(address.port) for server \(place + 1)",
+                .invalidValue, "port \(address.port) for server \(place + 1) is out of range",
                 hint: "Choose lower ports, or port 0.")
         }
     }

@@ -12,28 +12,28 @@ internal import PosixDisk
 /// `cordwood dev`: runs a server for development.
 struct DevCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "dev", abstract: "Run a server for development, ready at once.",
+        commandName: "dev", abstract: "Run a development server without configuration.",
         usage: "cordwood dev [options]",
         discussion: examples(
             "cordwood dev", "cordwood dev --servers 3 --tls",
             """
-            Listens on this machine only, and keeps its data in ./.cordwood-dev. With --tls, the
-            certificates are in its folder tls; the server prints commands that use them.
-            CORDWOOD_* variables count; a configuration file does not.
+            Listens on loopback only, and stores its data in ./.cordwood-dev. With --tls, it \
+            writes certificates to the tls subdirectory and prints commands that use them. \
+            CORDWOOD_* variables apply; configuration files are ignored.
             """))
 
     static var handlesSignals: Bool { true }
 
-    @Flag(help: "Wipe the data of the last time first.")
+    @Flag(help: "Delete existing data before starting.")
     var fresh = false
 
     @Option(
         help: ArgumentHelp(
-            "Run this many servers as a cluster, each ten ports above the one before.",
+            "Run a cluster of this many servers, with port numbers 10 apart.",
             valueName: "count"))
     var servers = 1
 
-    @Flag(help: "Demand TLS and certificates of clients, all made at the first start.")
+    @Flag(help: "Require mutual TLS, with certificates generated at the first start.")
     var tls = false
 
     @OptionGroup var options: SettingOptions
@@ -41,13 +41,15 @@ struct DevCommand: Verb {
     @Option(
         name: [.short, .customLong("output")],
         help: ArgumentHelp(
-            "Say that the server is ready as json on the standard output.", valueName: "format"))
+            "With json, print the ready message as JSON to standard output.", valueName: "format"))
     var output = OutputFormat.table
 
     func validate() throws {
         guard DevCluster.counts.contains(servers) else {
             throw ValidationError(
-                "--servers is \(DevCluster.counts.lowerBound) to \(DevCluster.counts.upperBound)")
+                """
+                --servers must be \(DevCluster.counts.lowerBound) to \(DevCluster.counts.upperBound)
+                """)
         }
     }
 
@@ -193,8 +195,8 @@ enum DevelopmentData {
         if names.isEmpty { return }
         guard names.contains(mark) else {
             throw Fault(
-                .dataDirectoryUnusable, "\(path) is not a data directory, so it is not wiped",
-                hint: "Name another with --data-dir.")
+                .dataDirectoryUnusable, "refusing to wipe \(path): it is not a data directory",
+                hint: "Specify another directory with --data-dir.")
         }
         let lock = try DataLock.take(path, on: disk)
         // Delete the identifying file last, so that an interrupted wipe can be repeated.
@@ -232,6 +234,8 @@ enum DataLock {
         } catch {
             throw Fault(error)
         }
-        throw Fault(.dataDirectoryLocked, "a server uses \(path)", hint: "Stop the server first.")
+        throw Fault(
+            .dataDirectoryLocked, "\(path) is in use by a running server",
+            hint: "Stop the server first.")
     }
 }

@@ -9,46 +9,53 @@ internal import Telemetry
 
 /// The options that override the environment and the configuration file.
 struct SettingOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Where everything is kept (data_dir).", valueName: "dir"))
+    @Option(help: ArgumentHelp("Data directory (data_dir).", valueName: "dir"))
     var dataDir: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where gRPC listens (listen.grpc.address); port 0 for any.", valueName: "host:port"))
+            "gRPC listen address (listen.grpc.address); port 0 selects a free port.",
+            valueName: "host:port"))
     var listen: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where Kafka clients connect (listen.kafka.address); port 0 for any, none to turn it off.",
+            """
+            Kafka listen address (listen.kafka.address); port 0 selects a free port, none disables \
+            it.
+            """,
             valueName: "host:port"))
     var kafka: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where the console and the metrics are (listen.admin.address); port 0 for any, none to turn it off.",
+            """
+            Listen address for the console and metrics (listen.admin.address); port 0 selects a \
+            free port, none disables it.
+            """,
             valueName: "host:port"))
     var admin: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where the server gossips with others (gossip.bind); port 0 for any, none to turn it off.",
+            "Gossip listen address (gossip.bind); port 0 selects a free port, none disables it.",
             valueName: "host:port"))
     var gossip: String?
 
     @Option(
         help: ArgumentHelp(
-            "Where the other servers connect (listen.peers.address); port 0 for any.",
+            "Peer listen address (listen.peers.address); port 0 selects a free port.",
             valueName: "host:port"))
     var peers: String?
 
     @Option(
         help: ArgumentHelp(
-            "A server to ask for the others (gossip.seeds); may be repeated.",
+            "A seed server to join (gossip.seeds); may be repeated.",
             valueName: "host:port"))
     var join: [String] = []
 
     @Option(
-        help: ArgumentHelp("The least level that is logged (log.level).", valueName: "level"))
+        help: ArgumentHelp("Minimum log level (log.level).", valueName: "level"))
     var logLevel: String?
 
     @Option(
@@ -80,7 +87,7 @@ struct SettingFlag: Sendable, Equatable {
     /// Parses text such as `disk.low=2GiB`.
     init(_ text: String) throws {
         guard let pair = NameAndValue(text) else {
-            throw ValidationError("a setting is written key=value, such as disk.low=2GiB")
+            throw ValidationError("expected key=value, such as disk.low=2GiB")
         }
         (key, value) = (pair.name, pair.value)
     }
@@ -156,8 +163,8 @@ enum NodeProcess {
         guard total < DescriptorShares.leastTotal else { return }
         throw Fault(
             .invalidValue,
-            "a server needs \(DescriptorShares.leastTotal) open files at least, and this one is allowed "
-                + "\(total)",
+            "the server requires at least \(DescriptorShares.leastTotal) open files, but "
+                + "the limit is \(total)",
             hint: "Raise the limit: ulimit -n 65536, or LimitNOFILE=65536 in a systemd unit.")
     }
 }

@@ -7,18 +7,18 @@ internal import CordwoodClient
 /// `cordwood ready`.
 struct ReadyCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "ready", abstract: "Ask the server on this machine whether it is ready.",
+        commandName: "ready", abstract: "Check whether the local server is ready.",
         discussion: examples(
             "cordwood ready", "cordwood ready --exclude full",
             """
-            Exits with status 0 if the server is ready, as /readyz does with 200. Otherwise it prints \
-            the reasons and exits with status 6. Only --server makes it ask another server; \
-            CORDWOOD_SERVER and client.yaml do not.
+            Exits with status 0 if the server is ready (when /readyz returns 200). Otherwise \
+            prints the reasons and exits with status 6. Use --server to check another server; the \
+            addresses in CORDWOOD_SERVER and client.yaml are ignored.
             """))
 
     @Option(
         help: ArgumentHelp(
-            "A state that counts as ready: \(Readiness.Obstacle.words); may be repeated.",
+            "A state to treat as ready: \(Readiness.Obstacle.words); may be repeated.",
             valueName: "state"), transform: ReadyCommand.obstacle)
     var exclude: [Readiness.Obstacle] = []
 
@@ -42,7 +42,7 @@ struct ReadyCommand: Verb {
 
     private static func obstacle(_ word: String) throws -> Readiness.Obstacle {
         guard let obstacle = Readiness.Obstacle(rawValue: word) else {
-            throw ValidationError("the states are \(Readiness.Obstacle.words)")
+            throw ValidationError("valid states: \(Readiness.Obstacle.words)")
         }
         return obstacle
     }

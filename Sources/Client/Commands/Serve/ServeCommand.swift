@@ -12,10 +12,10 @@ struct ServeCommand: Verb {
             "cordwood serve --config /etc/cordwood/cordwood.yaml",
             "cordwood serve --data-dir ./data --listen 127.0.0.1:8400",
             """
-            Each setting comes from the first of these that has it: a flag, a CORDWOOD_* variable, \
-            the file, the default. `cordwood config example` prints a file with all of them. SIGTERM \
-            or Ctrl-C stops gracefully; a second one stops at once. SIGHUP reloads the settings; the \
-            log says which were applied and which need a restart.
+            Flags override CORDWOOD_* variables, which override the configuration file and the \
+            defaults. `cordwood config example` prints a file with all settings. SIGTERM or Ctrl-C \
+            shuts down gracefully; a second signal stops immediately. SIGHUP reloads the settings, \
+            and logs which were applied and which require a restart.
             """))
 
     static var handlesSignals: Bool { true }
@@ -25,8 +25,8 @@ struct ServeCommand: Verb {
 
     @Flag(
         help: """
-            Serve addresses that other machines can reach without TLS,
-            and gossip there without keys (insecure_allow_plaintext).
+            Allow connections without TLS, and unencrypted gossip, on non-loopback addresses \
+            (insecure_allow_plaintext).
             """)
     var insecureAllowPlaintext = false
 

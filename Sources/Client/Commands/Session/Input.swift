@@ -42,7 +42,7 @@ public final class Input: Sendable {
             if piece.isEmpty { return bytes }
             if bytes.isEmpty { bytes = piece } else { bytes += piece }
             guard bytes.count <= limit else {
-                throw Fault(.inputUnreadable, "\(name) has more than \(limit) bytes")
+                throw Fault(.inputUnreadable, "\(name) exceeds \(limit) bytes")
             }
         }
     }

@@ -63,7 +63,7 @@ public final class Output: Sendable {
                 _ = Glibc.poll(&poll, 1, -1)
             } else if errno != EINTR {
                 throw Fault(
-                    .outputFailed, "the output takes no bytes: \(String(cString: strerror(errno)))")
+                    .outputFailed, "cannot write the output: \(String(cString: strerror(errno)))")
             }
         }
     }

@@ -8,23 +8,24 @@ internal import Faults
 /// `cordwood top`.
 struct TopCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "top", abstract: "Watch what the cluster does, live.",
+        commandName: "top", abstract: "Show live cluster activity.",
         discussion: examples(
             "cordwood top", "cordwood top -n 1 -o json",
             """
-            Shows traffic, latency and disks of all servers, the busiest topics, and the consumer groups \
-            that are behind, the oldest unread record first. Ends with Ctrl-C. Where the output is no \
-            terminal, it prints one report and ends. JSON has rates a second, and times in milliseconds.
+            Shows throughput, latency and disk usage of all servers, the busiest topics, and \
+            lagging consumer groups, ordered by their oldest unread record. Press Ctrl-C to exit. \
+            If the output is not a terminal, prints one report and exits. In JSON, rates are per \
+            second and times are in milliseconds.
             """))
 
     @Option(
-        help: ArgumentHelp("The time between two reports: 1s, 500ms.", valueName: "duration"),
+        help: ArgumentHelp("Refresh interval, such as 1s or 500ms.", valueName: "duration"),
         transform: DurationText.duration)
     var interval = Duration.seconds(1)
 
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("The number of reports. (default: endless on a terminal, else 1)"))
+        help: ArgumentHelp("The number of reports. (default: unlimited on a terminal, else 1)"))
     var count: Int?
 
     @OptionGroup var output: OutputOptions
@@ -32,9 +33,9 @@ struct TopCommand: Verb {
 
     func check() throws(Fault) {
         guard interval >= .milliseconds(100) else {
-            throw Fault(.invalidUsage, "--interval is 100ms or more")
+            throw Fault(.invalidUsage, "--interval must be at least 100ms")
         }
-        guard count ?? 1 > 0 else { throw Fault(.invalidUsage, "--count is 1 or more") }
+        guard count ?? 1 > 0 else { throw Fault(.invalidUsage, "--count must be at least 1") }
     }
 
     func perform(in session: Session) async throws {

@@ -130,11 +130,11 @@ struct TopReport {
 
             """
         if busy.isEmpty {
-            text += "no topic is in use\n"
+            text += "no active topics\n"
         } else {
             text += Listing(busy.prefix(max(1, room - groupCount)).map(Self.fields)).table()
         }
-        if groups.isEmpty { return text + "\nno consumer group is behind\n" }
+        if groups.isEmpty { return text + "\nno consumer lag\n" }
         return text + "\n" + Listing(groups.prefix(groupCount).map(Self.fields)).table()
     }
 

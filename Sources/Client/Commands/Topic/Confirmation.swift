@@ -15,13 +15,15 @@ enum Confirmation {
         _ question: String, name: String, repeated: String, _ session: Session
     ) async throws {
         guard session.isInteractive else {
-            throw Fault(.notConfirmed, "this must be confirmed", hint: repeated)
+            throw Fault(.notConfirmed, "confirmation required", hint: repeated)
         }
-        session.console.write("\(question) Type \(name) to go on: ")
+        session.console.write("\(question) Type \(name) to confirm: ")
         let answer = try await session.input.read(upTo: 4096)
         let typed = String(decoding: answer.prefix { $0 != 0x0a && $0 != 0x0d }, as: UTF8.self)
         guard typed == name else {
-            throw Fault(.notConfirmed, "\(name) was not typed, so nothing was done", hint: repeated)
+            throw Fault(
+                .notConfirmed, "the confirmation did not match \(name); nothing was changed",
+                hint: repeated)
         }
     }
 }

@@ -5,7 +5,8 @@ enum ReplicaWarning {
     /// The warning for settings that a command has set; `nil` if none is needed.
     static func text(for settings: [String: String], of topic: String) -> String? {
         guard settings["replicas"].flatMap({ Int($0) }) == 2 else { return nil }
-        return "warning: with replicas=2, \(topic) tolerates no stop: a partition takes no records "
-            + "while either of its servers is down. With replicas=3, one server may be down."
+        return "warning: with replicas=2, \(topic) tolerates no server failure: a partition "
+            + "rejects writes while either of its servers is down. With replicas=3, one "
+            + "server may be down."
     }
 }

@@ -8,7 +8,7 @@ internal import Faults
 /// `cordwood topic`.
 struct TopicCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "topic", abstract: "Create, look at, configure and delete topics.",
+        commandName: "topic", abstract: "Create, describe, configure and delete topics.",
         discussion: examples(
             "cordwood topic create orders -p 3 --set retention.ms=7d", "cordwood topic list"),
         subcommands: [
@@ -27,7 +27,7 @@ struct TopicCreateCommand: Verb {
             "cordwood topic create orders",
             "cordwood topic create logs -p 3 --set retention.ms=7d --set durability=os"))
 
-    @Argument(help: "The name: 1 to 249 of A-Z a-z 0-9 . _ -")
+    @Argument(help: "The topic name: 1 to 249 characters of A-Z a-z 0-9 . _ -")
     var topic: String
 
     @Option(
@@ -44,7 +44,7 @@ struct TopicCreateCommand: Verb {
     @Flag(help: "Do nothing if the topic exists.")
     var ifNotExists = false
 
-    @Flag(help: "Only check whether it could be created.")
+    @Flag(help: "Validate the request without creating the topic.")
     var dryRun = false
 
     @OptionGroup var output: OutputOptions
@@ -62,11 +62,11 @@ struct TopicCreateCommand: Verb {
                 return nil
             }
         }
-        guard let created else { return session.console.say("\(topic) exists already") }
+        guard let created else { return session.console.say("\(topic) already exists") }
         switch output.format {
         case .table:
             let partitions = HumanText.noun(created.partitionCount, "partition")
-            session.console.say("\(dryRun ? "could create" : "created") \(topic), \(partitions)")
+            session.console.say("\(dryRun ? "would create" : "created") \(topic), \(partitions)")
         case .json, .jsonl:
             try await session.output.write(TopicRow(created).json.text + "\n")
         }
@@ -90,7 +90,7 @@ struct TopicListCommand: Verb {
             try await client.listTopics()
         }
         if topics.isEmpty, output.format == .table {
-            session.console.say("there are no topics; cordwood topic create NAME makes one")
+            session.console.say("no topics; create one with: cordwood topic create NAME")
         }
         let listing = Listing(topics.map { TopicRow($0).fields })
         try await session.output.write(listing.text(as: output.format))
@@ -108,7 +108,7 @@ struct TopicDeleteCommand: Verb {
     @Argument(help: "The topic to delete.")
     var topic: String
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions

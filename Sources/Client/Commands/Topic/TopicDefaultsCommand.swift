@@ -11,7 +11,7 @@ struct TopicDefaultsCommand: Verb {
         discussion: examples(
             "cordwood topic defaults",
             "cordwood topic defaults --set retention.ms=30d --set partitions=3",
-            "A change applies to existing topics too, unless they have a value of their own."))
+            "Changes also apply to existing topics that do not override the setting."))
 
     @Option(
         help: ArgumentHelp(

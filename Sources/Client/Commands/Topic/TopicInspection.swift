@@ -127,11 +127,13 @@ struct TopicConfigCommand: Verb {
 struct TopicTrimCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "trim", abstract: "Delete the oldest records of a topic.",
-        usage: "cordwood topic trim TOPIC --before PLACE [options]",
+        usage: "cordwood topic trim TOPIC --before POSITION [options]",
         discussion: examples(
             "cordwood topic trim orders --before @-7d",
             "cordwood topic trim orders --before 1200 -p 0 --yes",
-            "Records before the place go; it is written as in `cordwood consume --from`."))
+            """
+            Deletes the records before POSITION, which has the syntax of `cordwood consume --from`.
+            """))
 
     @Argument(help: "The topic.")
     var topic: String
@@ -140,14 +142,14 @@ struct TopicTrimCommand: Verb {
         parsing: .unconditional,
         help: ArgumentHelp(
             "The first record to keep: an offset, @2026-01-31T10:00Z, @-7d, -1000 or end.",
-            valueName: "place"),
+            valueName: "position"),
         transform: StartText.option)
     var before: StartText
 
     @Option(name: [.short, .long], help: "The partition; may be repeated. (default: all)")
     var partition: [Int] = []
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var output: OutputOptions
@@ -162,7 +164,7 @@ struct TopicTrimCommand: Verb {
             if !yes, count > 0 {
                 try await Confirmation.ask(
                     "This deletes \(HumanText.noun(count, "record")) of \(topic).", name: topic,
-                    repeated: "the same command with --yes", session)
+                    repeated: "Repeat the command with --yes.", session)
             }
             var rows: [[Listing.Field]] = []
             for place in found {

@@ -39,7 +39,7 @@ struct TopicSettingText: Sendable, Equatable {
     /// Parses text such as `segment.bytes=64MiB`.
     init(_ text: String) throws {
         guard let pair = NameAndValue(text) else {
-            throw ValidationError("a setting is written name=value, such as retention.ms=7d")
+            throw ValidationError("expected name=value, such as retention.ms=7d")
         }
         (name, value) = (pair.name, pair.value)
         // Pass other values on unchanged: the server validates them.

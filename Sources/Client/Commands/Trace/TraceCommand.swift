@@ -10,11 +10,11 @@ internal import Traces
 struct TraceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trace",
-        abstract: "Follow one request through the cluster, without a collector.",
+        abstract: "Trace a request through the cluster, without a collector.",
         discussion: examples(
             "cordwood trace produce orders",
             "cordwood trace show 0af7651916cd43dd8448eb211c80319c",
-            "Each server remembers its last 10,000 spans."),
+            "Each server keeps its last 10,000 spans."),
         subcommands: [TraceProduceCommand.self, TraceShowCommand.self])
 }
 
@@ -24,14 +24,14 @@ struct TraceProduceCommand: Verb {
     private static let waitMax = Duration.seconds(2)
 
     static let configuration = CommandConfiguration(
-        commandName: "produce", abstract: "Append a record, and show what took how long.",
+        commandName: "produce", abstract: "Produce a record and show its latency breakdown.",
         usage: "cordwood trace produce TOPIC [options]",
         discussion: examples(
             "cordwood trace produce orders", "cordwood trace produce orders -p 2 -o json",
             """
-            The record is an ordinary one, which consumers get. AFTER is the time since the operation began \
-            that a line belongs to; it is missing where the two ran on different machines, whose clocks may \
-            differ.
+            The record is visible to consumers like any other. AFTER is the time since the start \
+            of the parent span. It is omitted if the two spans ran on different machines, whose \
+            clocks may differ.
             """))
 
     @Argument(help: "The topic to append to.")
@@ -43,7 +43,9 @@ struct TraceProduceCommand: Verb {
     @Option(name: [.short, .long], help: "The key of the record.")
     var key: String?
 
-    @Option(name: [.short, .long], help: "The partition; by key, or in turn, where none is named.")
+    @Option(
+        name: [.short, .long],
+        help: "The partition. If omitted, it is chosen by key, or round-robin.")
     var partition: Int?
 
     @OptionGroup var output: OutputOptions
@@ -67,9 +69,10 @@ struct TraceProduceCommand: Verb {
         guard !spans.isEmpty else {
             throw Fault(
                 .unexpectedAnswer,
-                "the record has the offset \(place.offset.rawValue) in \(topic)-\(place.partition), "
-                    + "but the servers have not traced it",
-                hint: "Clients can have 100 requests a second traced. Try again in a moment.")
+                "the record was written at offset \(place.offset.rawValue) of "
+                    + "\(topic)-\(place.partition), but was not traced",
+                hint:
+                    "Client-requested traces are limited to 100 per second. Try again in a moment.")
         }
         let whole = TraceSpan(
             id: context.spanText, name: "send \(topic)", server: "", startNanoseconds: 0,
@@ -99,12 +102,12 @@ struct TraceProduceCommand: Verb {
 /// `cordwood trace show`.
 struct TraceShowCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show the spans of a trace that the servers remember.",
+        commandName: "show", abstract: "Show the spans of a recent trace.",
         discussion: examples(
             "cordwood trace show 0af7651916cd43dd8448eb211c80319c",
             "cordwood trace show 0af7651916cd43dd8448eb211c80319c -o json"))
 
-    @Argument(help: "The trace's id: 32 hexadecimal digits.")
+    @Argument(help: "The trace id: 32 hexadecimal digits.")
     var id: String
 
     @OptionGroup var output: OutputOptions
@@ -113,8 +116,8 @@ struct TraceShowCommand: Verb {
     func check() throws(Fault) {
         guard TraceID(id) == nil else { return }
         throw Fault(
-            .invalidUsage, "\(id) is no trace's id",
-            hint: "Give its 32 hexadecimal digits in lower case.")
+            .invalidUsage, "invalid trace id \(id)",
+            hint: "Specify 32 lowercase hexadecimal digits.")
     }
 
     func perform(in session: Session) async throws {
@@ -122,7 +125,7 @@ struct TraceShowCommand: Verb {
             try await client.spans(ofTrace: id)
         }
         if spans.isEmpty, output.format == .table {
-            session.console.say("the servers remember no spans of this trace")
+            session.console.say("no spans found for this trace")
         }
         try await session.output.write(SpanTree(spans, trace: id).text(as: output.format))
     }

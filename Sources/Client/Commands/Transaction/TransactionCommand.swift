@@ -7,10 +7,10 @@ internal import CordwoodClient
 /// `cordwood transaction`.
 struct TransactionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "transaction", abstract: "Look at transactions, and abort them.",
+        commandName: "transaction", abstract: "List, describe and abort transactions.",
         discussion: examples(
             "cordwood transaction list", "cordwood transaction abort billing-1",
-            "Transactions are made by producers with a transactional.id, by Kafka's protocol."),
+            "Transactions are started by Kafka producers that have a transactional.id."),
         subcommands: [
             TransactionListCommand.self, TransactionDescribeCommand.self,
             TransactionAbortCommand.self,
@@ -24,11 +24,12 @@ struct TransactionListCommand: Verb {
         discussion: examples(
             "cordwood transaction list", "cordwood transaction list --all -o json",
             """
-            STATES: Ongoing (open), PrepareCommit and PrepareAbort (decided, and ending), CompleteCommit \
-            and CompleteAbort (ended), Empty (no transaction since the producer started).
+            STATES: Ongoing (open), PrepareCommit and PrepareAbort (decided, completing), \
+            CompleteCommit and CompleteAbort (completed), Empty (no transaction since the producer \
+            started).
             """))
 
-    @Flag(help: "Also the transactional ids without an open or ending transaction.")
+    @Flag(help: "Include transactional ids with no transaction in progress.")
     var all = false
 
     @OptionGroup var output: OutputOptions
@@ -45,8 +46,8 @@ struct TransactionListCommand: Verb {
         } else if list.transactions.isEmpty, output.format == .table {
             session.console.say(
                 all
-                    ? "there are no transactional ids; a producer with a transactional.id makes one"
-                    : "no transaction is open")
+                    ? "no transactional ids; a producer with a transactional.id creates one"
+                    : "no open transactions")
         }
     }
 }
@@ -59,7 +60,7 @@ struct TransactionDescribeCommand: Verb {
         discussion: examples(
             "cordwood transaction describe billing-1",
             "cordwood transaction describe billing-1 -o json",
-            "Topics and groups that you may not describe are left out."))
+            "Topics and groups that you are not authorized to describe are omitted."))
 
     @Argument(help: "The transactional id.")
     var id: String
@@ -91,15 +92,16 @@ struct TransactionAbortCommand: Verb {
         discussion: examples(
             "cordwood transaction abort billing-1", "cordwood transaction abort billing-1 --yes",
             """
-            The effect is that of the transaction's timeout: its records and offsets are discarded, its \
-            producer is fenced, and readers of committed records go on. A transaction whose commit is \
-            decided cannot be aborted. Needs write on the id, or alter on the cluster.
+            Has the same effect as a transaction timeout: the records and offsets are discarded, \
+            the producer is fenced, and read_committed consumers resume. A transaction that is \
+            already committing cannot be aborted. Requires write permission on the id, or alter on \
+            the cluster.
             """))
 
     @Argument(help: "The transactional id.")
     var id: String
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not prompt for confirmation.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions

@@ -17,7 +17,7 @@ struct WaitOptions: ParsableArguments {
 
     func check(isWaiting: Bool) throws(Fault) {
         guard stallTimeout != nil, !isWaiting else { return }
-        throw Fault(.invalidUsage, "--stall-timeout needs --wait", hint: "Add --wait.")
+        throw Fault(.invalidUsage, "--stall-timeout requires --wait", hint: "Add --wait.")
     }
 }
 
@@ -52,7 +52,7 @@ struct ClusterWait {
             } catch let error as CordwoodError {
                 guard error.isRetryable, .now - lastAnswer < outageMax else { throw error }
                 // The servers that are named may be those that restart.
-                if !isOutage { session.console.say("waiting: no server answers") }
+                if !isOutage { session.console.say("waiting: no server is responding") }
                 isOutage = true
             }
             // No event reports progress. A cancellation ends the wait.

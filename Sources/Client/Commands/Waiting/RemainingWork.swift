@@ -59,9 +59,9 @@ extension RemainingWork {
     }
 
     private static let noTarget = Obstacle(
-        reason: "no move begins: no other server can take the replicas, or too many partitions "
-            + "are moving already",
-        remedy: "Start or add a server, or end the maintenance of one: cordwood cluster servers")
+        reason: "no move can start: no other server can accept the replicas, or too many "
+            + "partitions are already moving",
+        remedy: "Start or add a server, or take one out of maintenance: cordwood cluster servers")
 
     private static func obstacle(in status: ClusterStatus, _ source: Int?) -> Obstacle {
         // A draining server may be down, and replicas that are behind are a symptom.

@@ -167,7 +167,7 @@ extension CordwoodClient {
 
     private static func mode(_ word: String) throws(CordwoodError) -> AccessRules.Mode {
         guard let mode = AccessRules.Mode(word: word) else {
-            throw CordwoodError(.unexpectedAnswer, "the access rules have the mode '\(word)'")
+            throw CordwoodError(.unexpectedAnswer, "unknown ACL mode '\(word)'")
         }
         return mode
     }

@@ -68,7 +68,8 @@ extension CordwoodClient {
                 continue
             }
             if servers.knowsLeader(of: partitions, in: topic, otherThan: server) {
-                throw CordwoodError(.unreachable, "\(server.address) is silent, and leads no more")
+                throw CordwoodError(
+                    .unreachable, "\(server.address) is not responding and is no longer the leader")
             }
         }
     }

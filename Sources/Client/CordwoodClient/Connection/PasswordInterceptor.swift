@@ -14,8 +14,8 @@ struct PasswordInterceptor: ClientInterceptor {
     ) throws(CordwoodError) {
         guard isEncrypted || address.isLoopback else {
             throw CordwoodError(
-                .invalidArgument, "a password is not sent to \(address) without TLS",
-                hint: "Write https:// in front of the address, or name the server's authority.")
+                .invalidArgument, "refusing to send a password to \(address) without TLS",
+                hint: "Prefix the address with https://, or specify the server's CA certificate.")
         }
         guard !credentials.user.utf8.contains(UInt8(ascii: ":")) else {
             throw CordwoodError(

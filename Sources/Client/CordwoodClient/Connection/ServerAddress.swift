@@ -17,8 +17,8 @@ struct ServerAddress: Equatable, CustomStringConvertible {
     /// Parses an address in any of the forms above.
     init(_ text: String) throws(CordwoodError) {
         let invalid = CordwoodError(
-            .invalidArgument, "\"\(text)\" is not an address",
-            hint: "Write host:port, such as 127.0.0.1:8400 or [::1]:8400.")
+            .invalidArgument, "invalid address \"\(text)\"",
+            hint: "Specify host:port, such as 127.0.0.1:8400 or [::1]:8400.")
         // Without a slash it is a host with this name.
         if text.hasPrefix(Self.socketScheme), text.contains("/") {
             (host, port) = ("localhost", 0)

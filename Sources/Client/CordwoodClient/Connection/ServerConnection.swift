@@ -175,7 +175,8 @@ final class ServerConnection: Sendable {
                     try await Task.sleep(for: self.connectTimeout)
                     guard acceptance.isMarked else {
                         throw CordwoodError(
-                            .unreachable, "no answer from \(self.address) in \(self.connectTimeout)"
+                            .unreachable,
+                            "no response from \(self.address) within \(self.connectTimeout)"
                         )
                     }
                     return false
@@ -202,8 +203,8 @@ final class ServerConnection: Sendable {
         let error = CordwoodError(error, server: address.description)
         if error.code == .unreachable, let reason = tlsFailure.reason {
             return CordwoodError(
-                .unreachable, "no connection to \(address): \(reason)",
-                hint: "See the table of problems in docs/guides/security.md.")
+                .unreachable, "cannot connect to \(address): \(reason)",
+                hint: "See the troubleshooting table in docs/guides/security.md.")
         }
         guard error.code == .cancelled else { return error }
         // The task was not cancelled: some servers send this status when they close a connection.

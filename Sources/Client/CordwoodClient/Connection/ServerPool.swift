@@ -79,7 +79,7 @@ final class ServerPool: Sendable {
         _ configuration: CordwoodClient.Configuration, logger: Logger
     ) throws(CordwoodError) {
         guard !configuration.servers.isEmpty else {
-            throw CordwoodError(.invalidArgument, "the configuration names no server")
+            throw CordwoodError(.invalidArgument, "no server address is configured")
         }
         let tls = try TLSClient(configuration, logger: logger)
         var servers: [ServerConnection] = []

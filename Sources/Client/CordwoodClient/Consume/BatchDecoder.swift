@@ -42,14 +42,15 @@ enum BatchDecoder {
         in bytes: UnsafeRawBufferPointer, wanted: Range<Offset>
     ) throws(CordwoodError) -> Batch {
         guard bytes.count >= BatchHeader.size else {
-            throw invalid("\(bytes.count) bytes are too few for a batch")
+            throw invalid("truncated batch of \(bytes.count) bytes")
         }
         let header = BatchHeader(reading: bytes)
         guard header.magic == BatchHeader.magicValue else {
-            throw invalid("format version \(header.magic) is not 2")
+            throw invalid("unsupported format version \(header.magic), expected 2")
         }
         guard header.totalSize >= BatchHeader.size, header.totalSize <= bytes.count else {
-            throw invalid("a batch states \(header.totalSize) bytes and \(bytes.count) are there")
+            throw invalid(
+                "the batch declares \(header.totalSize) bytes, but \(bytes.count) are available")
         }
         let batch = UnsafeRawBufferPointer(rebasing: bytes[..<header.totalSize])
         let actual = RecordBatch.checksum(of: batch)
@@ -60,7 +61,7 @@ enum BatchDecoder {
         // Larger values would overflow the offset arithmetic.
         guard header.baseOffset >= .zero, header.lastOffsetDelta >= 0,
             header.baseOffset.rawValue < Int64.max - Int64(Int32.max) - 1
-        else { throw invalid("offset \(header.baseOffset.rawValue) cannot be") }
+        else { throw invalid("invalid base offset \(header.baseOffset.rawValue)") }
         var result = Batch(records: [], endOffset: header.endOffset, size: header.totalSize)
         guard !header.attributes.isControl else { return result }
         result.records = try records(
@@ -73,7 +74,7 @@ enum BatchDecoder {
     ) throws(CordwoodError) -> [Record] {
         guard let codec = Codec(rawValue: UInt8(header.attributes.rawValue & 7)) else {
             throw CordwoodError(
-                .unsupportedCompression, "the batch names a codec that does not exist")
+                .unsupportedCompression, "unknown compression codec")
         }
         guard codec != .none else { return try walk(section, header, wanted) }
         let unpacked: [UInt8]
@@ -112,13 +113,13 @@ enum BatchDecoder {
         }
         guard count == header.recordCount, cursor.remaining == 0 else {
             throw invalid(
-                "the batch at offset \(header.baseOffset.rawValue) states \(header.recordCount) "
-                    + "records and holds others")
+                "the batch at offset \(header.baseOffset.rawValue) does not contain the "
+                    + "\(header.recordCount) records that it declares")
         }
         return records
     }
 
     private static func invalid(_ what: String) -> CordwoodError {
-        CordwoodError(.invalidBatch, "a batch that was read cannot be understood: \(what)")
+        CordwoodError(.invalidBatch, "cannot decode a fetched batch: \(what)")
     }
 }

@@ -137,7 +137,7 @@ extension CordwoodClient {
         isolation: Isolation, bytesMax: Int, _ body: (Consumer) async throws -> Result
     ) async throws -> Result {
         guard bytesMax > 0 else {
-            throw CordwoodError(.invalidArgument, "bytesMax is \(bytesMax), and must be positive")
+            throw CordwoodError(.invalidArgument, "bytesMax must be positive, not \(bytesMax)")
         }
         // Resolve offsets only once, so that a reconnect neither skips nor repeats records.
         let bounds = try await listOffsets(

@@ -82,7 +82,7 @@ final class ConsumerEngine: Sendable {
                 away < client.configuration.retryTimeout
             else { return .failure(loss) }
             client.logger.info(
-                "lost the server, connecting again",
+                "connection lost, reconnecting",
                 metadata: ["topic": "\(topic)", "error": "\(loss)"])
             let partitions = progress.positions.wanted.map(\.partition)
             await client.recover(partitions, of: topic, from: loss, at: server, &outage)

@@ -86,8 +86,8 @@ extension CordwoodClient {
         guard answer.results.map({ Int($0.partition.partition) }) == group.partitions else {
             throw CordwoodError(
                 .unexpectedAnswer,
-                "the server found offsets of \(answer.results.count) partitions, not of "
-                    + "\(group.partitions)")
+                "the server returned offsets for \(answer.results.count) partitions; "
+                    + "requested: \(group.partitions)")
         }
         return answer.results.map(FoundOffset.init)
     }

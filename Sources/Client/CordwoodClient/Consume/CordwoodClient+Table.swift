@@ -33,8 +33,8 @@ extension CordwoodClient {
                 guard table.size > bytesMax else { continue }
                 throw CordwoodError(
                     .invalidArgument,
-                    "the last records of \(topic) take more than \(bytesMax) bytes",
-                    hint: "Raise the limit, or ask for fewer keys or partitions.")
+                    "the latest records of \(topic) exceed \(bytesMax) bytes",
+                    hint: "Raise the limit, or request fewer keys or partitions.")
             }
             return table.values(of: topic)
         }

@@ -65,7 +65,7 @@ struct ReadPositions {
         let partition = Int(message.partition.partition)
         guard let index = bounds.firstIndex(where: { $0.partition == partition }) else {
             throw CordwoodError(
-                .unexpectedAnswer, "the server sent partition \(partition), which was not asked for"
+                .unexpectedAnswer, "the server sent partition \(partition), which was not requested"
             )
         }
         let next = bounds[index].next

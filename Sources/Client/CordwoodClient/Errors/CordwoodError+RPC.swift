@@ -55,20 +55,20 @@ extension CordwoodError {
         case .cancelled:
             self.init(.cancelled, "the call was cancelled")
         case .deadlineExceeded:
-            self.init(.deadlineExceeded, "\(server) did not answer in time")
+            self.init(.deadlineExceeded, "the request to \(server) timed out")
         case .unavailable:
             // The transport's words for a server that ends a connection without speaking HTTP/2.
             let mayWantTLS = text.contains("connection preface")
             self.init(
-                .unreachable, "no answer from \(server): \(text)",
-                hint: mayWantTLS ? "The server may want TLS: see docs/guides/security.md." : nil)
+                .unreachable, "no response from \(server): \(text)",
+                hint: mayWantTLS ? "The server may require TLS: see docs/guides/security.md." : nil)
         case .resourceExhausted:
-            self.init(.batchTooLarge, "a message is over the limit: \(text)")
+            self.init(.batchTooLarge, "a message exceeds the size limit: \(text)")
         case .unknown where error.cause != nil, .internalError where error.cause != nil:
             // The transport sets a cause where it failed itself; a server's status has none.
             self.init(.unreachable, "the connection to \(server) failed: \(text)")
         default:
-            self.init(.unexpectedAnswer, "\(server) answered \(error.code): \(text)")
+            self.init(.unexpectedAnswer, "\(server) returned \(error.code): \(text)")
         }
     }
 

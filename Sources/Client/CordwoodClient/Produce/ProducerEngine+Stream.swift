@@ -63,7 +63,7 @@ extension ProducerEngine {
                 continue
             }
             client.logger.info(
-                "lost the server, connecting again",
+                "connection lost, reconnecting",
                 metadata: ["topic": "\(topic)", "error": "\(loss)"])
             recoverInFlight(of: lane, from: loss, at: server)
             let partitions = state.withLock { $0.accumulator.partitions(in: lane.number) }
@@ -139,7 +139,8 @@ extension ProducerEngine {
     ) async throws(CordwoodError) -> Bool {
         guard let oldest = state.withLock({ $0.accumulator.oldestInFlight(in: lane.number) })
         else {
-            throw CordwoodError(.unexpectedAnswer, "the server answered a batch that was not sent")
+            throw CordwoodError(
+                .unexpectedAnswer, "the server acknowledged a batch that was not sent")
         }
         guard answer.hasError else {
             guard Int(answer.recordCount) == oldest.recordCount, answer.baseOffset >= 0 else {
@@ -171,7 +172,7 @@ extension ProducerEngine {
             return true
         }
         client.logger.info(
-            "the server refused a batch for now",
+            "the server rejected a batch with a retriable error",
             metadata: ["topic": "\(topic)", "error": "\(error)"])
         // A new stream keeps the order of numbered batches, and goes to the present leader.
         let endsStream =
@@ -210,7 +211,7 @@ extension ProducerEngine {
         switch options.guarantee {
         case .atMostOnce where !isCertain:
             var error = loss
-            error.message += "; the records may have been appended, or not"
+            error.message += "; the records may or may not have been appended"
             giveUp(error) {
                 options.stopsAtFailure ? $0.abandonAll() : $0.abandonInFlight(in: lane.number)
             }
@@ -222,7 +223,7 @@ extension ProducerEngine {
             }
             guard count > 0, !isCertain else { return }
             client.logger.warning(
-                "records are sent again and may be stored twice",
+                "resending records, which may be stored twice",
                 metadata: ["topic": "\(topic)", "records": "\(count)"])
         }
     }

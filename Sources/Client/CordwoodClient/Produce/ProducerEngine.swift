@@ -105,7 +105,8 @@ final class ProducerEngine: Sendable {
 
     private func noPartition(_ partition: Int, count: Int) -> CordwoodError {
         CordwoodError(
-            .partitionNotFound, "topic \"\(topic)\" has no partition \(partition), it has \(count)")
+            .partitionNotFound,
+            "topic \"\(topic)\" has no partition \(partition) (partition count: \(count))")
     }
 
     /// Waits until there may be room, or until the task is cancelled.

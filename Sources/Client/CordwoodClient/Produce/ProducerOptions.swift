@@ -81,11 +81,11 @@ public struct ProducerOptions: Sendable, Equatable {
         func require(_ isSound: Bool, _ what: String) throws(CordwoodError) {
             guard isSound else { throw CordwoodError(.invalidArgument, what) }
         }
-        try require(linger >= .zero, "linger is \(linger), less than nothing")
-        try require(batchBytesMax > 0, "batchBytesMax is \(batchBytesMax), and must be positive")
-        try require(windowBytesMax > 0, "windowBytesMax is \(windowBytesMax), and must be positive")
+        try require(linger >= .zero, "linger must not be negative: \(linger)")
+        try require(batchBytesMax > 0, "batchBytesMax must be positive, not \(batchBytesMax)")
+        try require(windowBytesMax > 0, "windowBytesMax must be positive, not \(windowBytesMax)")
         try require(
             batchesInFlightMax > 0,
-            "batchesInFlightMax is \(batchesInFlightMax), and must be positive")
+            "batchesInFlightMax must be positive, not \(batchesInFlightMax)")
     }
 }

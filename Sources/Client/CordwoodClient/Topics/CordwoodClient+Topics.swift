@@ -25,7 +25,8 @@ extension CordwoodClient {
         if let partitions {
             guard let count = Int32(exactly: partitions), count > 0 else {
                 throw CordwoodError(
-                    .invalidPartitionCount, "a topic has 1 to 1024 partitions, not \(partitions)")
+                    .invalidPartitionCount,
+                    "the partition count must be 1 to 1024, not \(partitions)")
             }
             request.partitionCount = count
         }
@@ -148,7 +149,7 @@ extension CordwoodClient {
     /// The partition's number as a protobuf field.
     func partitionNumber(_ partition: Int) throws(CordwoodError) -> Int32 {
         guard let number = Int32(exactly: partition), number >= 0 else {
-            throw CordwoodError(.partitionNotFound, "there is no partition \(partition)")
+            throw CordwoodError(.partitionNotFound, "partition \(partition) does not exist")
         }
         return number
     }
