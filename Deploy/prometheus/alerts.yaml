@@ -16,11 +16,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No Cordwood server answers
+          summary: All Cordwood servers are down
           description: >-
-            Clients can neither write nor read. If `cordwood cluster status` answers, only Prometheus does not reach
-            the servers. Otherwise look for a common cause, such as the network, the power or an upgrade, and start
-            the servers again. Their logs name the reason if they do not start.
+            Clients can neither produce nor consume. If `cordwood cluster status` responds, the servers are running
+            but Prometheus cannot reach them. Otherwise look for a common cause, such as a network or power failure or
+            an upgrade, and restart the servers. If they fail to start, see their logs.
 
       # A restart takes less than five minutes.
       - alert: CordwoodServerDown
@@ -31,10 +31,9 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} is down
           description: >-
-            The server has not answered Prometheus for five minutes. Its process or machine has stopped, or the
-            network or a login is in the way. A cluster of three goes on without it, but not without a second one.
-            `cordwood cluster status` says whether the other servers miss it. If they do, start it again; its log
-            names the reason if it does not start.
+            Prometheus has been unable to scrape the server for five minutes. The process or machine is down, or there
+            is a network or authentication problem. A three-server cluster tolerates one failure, but not two. If
+            `cordwood cluster status` also reports the server as down, restart it. If it fails to start, see its log.
 
       - alert: CordwoodPartitionsWithoutLeader
         expr: max without (instance) (cordwood_leaderless_partitions) > 0
@@ -44,9 +43,9 @@ groups:
         annotations:
           summary: "Cordwood has partitions without a leader: {{ $value }}"
           description: >-
-            Nobody can write to these partitions or read from them, because most of their replicas are down or do
-            not reach each other. `cordwood cluster status` names the servers that are missing. Start them again. If
-            their disks are lost, see `cordwood cluster recover`.
+            These partitions are offline for reads and writes, because a majority of their replicas is down or
+            disconnected. Restart the servers that `cordwood cluster status` reports as down. If their disks are lost,
+            see `cordwood cluster recover`.
 
       - alert: CordwoodDiskFull
         expr: cordwood_disk_state == 2
@@ -56,10 +55,10 @@ groups:
         annotations:
           summary: The disk of Cordwood server {{ $labels.instance }} is full
           description: >-
-            The server refuses records until there is room; reads go on. Enlarge the disk, or shorten the retention
-            of large topics: `cordwood topic config TOPIC --set retention.ms=1d`. The server then takes records by
-            itself. The storage dashboard shows the largest topics, and `cordwood topic describe TOPIC` the size of
-            one.
+            The server rejects writes until space is available; reads continue. Enlarge the disk, or shorten the
+            retention of large topics: `cordwood topic config TOPIC --set retention.ms=1d`. Writes then resume
+            automatically. The storage dashboard shows the largest topics, and `cordwood topic describe TOPIC` shows a
+            topic's size.
 
       # Retention frees space now and then, so the trend takes six hours.
       - alert: CordwoodDiskFillsUp
@@ -77,10 +76,10 @@ groups:
         annotations:
           summary: The disk of Cordwood server {{ $labels.instance }} is filling up
           description: >-
-            Less than `disk.low` is free, or the disk will be full within a day if it goes on like this. A server
-            with a full disk refuses records. Enlarge the disk, or shorten the retention of large topics:
+            Free space is below `disk.low`, or the disk will be full within a day at the current rate. A server with a
+            full disk rejects writes. Enlarge the disk, or shorten the retention of large topics:
             `cordwood topic config TOPIC --set retention.ms=1d`. The storage dashboard shows the largest topics, and
-            `cordwood topic describe TOPIC` the size of one.
+            `cordwood topic describe TOPIC` shows a topic's size.
 
       - alert: CordwoodPartitionsDamaged
         expr: cordwood_damaged_partitions > 0
@@ -89,10 +88,10 @@ groups:
         annotations:
           summary: "Cordwood server {{ $labels.instance }} has damaged partitions: {{ $value }}"
           description: >-
-            Stored records have changed on the disk and cannot be read here. `cordwood cluster status` names the
-            partitions. With replicas on other servers, they are repaired as soon as one of those is reachable.
-            Otherwise stop this server and run `cordwood debug verify DIR`, which lists what is lost. Check the
-            disk, for example with `dmesg` and `smartctl`.
+            Records on this server's disk are corrupt and cannot be read. `cordwood cluster status` lists the
+            partitions. Replicated partitions are repaired as soon as another replica is reachable. Otherwise stop
+            this server and run `cordwood debug verify DIR` to list the lost records. Check the disk, for example with
+            `dmesg` and `smartctl`.
 
       - alert: CordwoodDamageRepaired
         expr: sum without (kind) (increase(cordwood_repairs_total[1h])) > 0
@@ -101,7 +100,7 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} has repaired damaged files from other replicas
           description: >-
-            Nothing is lost, but the disk may be failing. The server's log names the files. Check the disk, for
+            No data was lost, but the disk may be failing. The server's log lists the files. Check the disk, for
             example with `dmesg` and `smartctl`.
 
       - alert: CordwoodPartitionsFailed
@@ -110,11 +109,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cordwood server {{ $labels.instance }} has partitions that have stopped: {{ $value }}"
+          summary: "Cordwood server {{ $labels.instance }} has failed partitions: {{ $value }}"
           description: >-
-            The disk has returned an error, or files are lost, so the partitions take no records on this server.
-            Check the disk with `dmesg`. `cordwood cluster status` has the error, and says whether the replicas
-            are being rebuilt or the server has to be restarted.
+            The partitions do not accept writes on this server because of an I/O error or missing files. Check the
+            disk with `dmesg`. `cordwood cluster status` shows the error, and whether the replicas are being rebuilt
+            or the server must be restarted.
 
       # The critical alerts explain missing replicas and failed requests.
       - alert: CordwoodPartitionsUnderReplicated
@@ -125,12 +124,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cordwood has partitions that lack replicas: {{ $value }}"
+          summary: "Cordwood has under-replicated partitions: {{ $value }}"
           description: >-
-            All servers run, but some replicas lack records, so the loss of a server could stop these partitions. A
-            server may be slow or not reach the others, or it is still copying after it has joined.
-            `cordwood cluster status` names the servers, and `cordwood cluster servers` shows how each one is
-            connected.
+            All servers are up, but some replicas are out of sync, so a server failure could take these partitions
+            offline. A server may be slow, disconnected from the others, or still catching up after joining.
+            `cordwood cluster status` lists the affected servers, and `cordwood cluster servers` shows their
+            connection state.
 
       - alert: CordwoodRequestErrors
         expr: >-
@@ -146,9 +145,8 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests
           description: >-
-            These are failures of the server, not mistakes of its clients. The panel "Failed requests" of the
-            overview shows their codes, and `cordwood errors explain CODE` says what helps. The code for overload is
-            CW-3002.
+            These are server errors, not client errors. The "Failed requests" panel of the overview dashboard shows
+            their codes, and `cordwood errors explain CODE` suggests a fix. CW-3002 indicates overload.
 
       - alert: CordwoodProduceSlow
         expr: >-
@@ -157,11 +155,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Producers wait {{ $value | humanizeDuration }} for Cordwood server {{ $labels.instance }}
+          summary: Produce latency (p99) on Cordwood server {{ $labels.instance }} is {{ $value | humanizeDuration }}
           description: >-
-            One of a hundred batches takes this long. The panel "Where does a batch spend its time?" of the storage
-            dashboard shows the cause: `queue` is overload, `sync` this server's disk, `replicate` the disks of the
-            others or the network between them.
+            The "Produce latency by stage" panel of the storage dashboard shows the cause: `queue` indicates overload,
+            `sync` this server's disk, and `replicate` the followers' disks or the network.
 
       - alert: CordwoodSyncSlow
         expr: >-
@@ -170,11 +167,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The disk of Cordwood server {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync
+          summary: Disk sync latency (p99) on Cordwood server {{ $labels.instance }} is {{ $value | humanizeDuration }}
           description: >-
-            Each acknowledged record waits for the disk; one sync of a hundred takes this long. Another program may
-            use the disk, it may be failing, or a volume in the cloud has reached its limit. `iostat -x 5` shows the
-            load. To take the server out of use meanwhile: `cordwood cluster maintenance SERVER on`.
+            Slow syncs delay acknowledgements. The disk may be shared with another process or failing, or a cloud
+            volume may have reached its I/O limit. `iostat -x 5` shows the load. To take the server out of service
+            temporarily: `cordwood cluster maintenance SERVER on`.
 
       - alert: CordwoodEventLoopSlow
         expr: >-
@@ -183,11 +180,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Cordwood server {{ $labels.instance }} is short of processor time
+          summary: Cordwood server {{ $labels.instance }} is short of CPU
           description: >-
-            Its connections wait {{ $value | humanizeDuration }} for their turn. The machine may be too small or run
-            other programs, or a container has too low a limit. `cordwood clients` lists the connected clients, and
-            `cordwood quota set` slows down one that takes too much.
+            Event loop delay (p99) is {{ $value | humanizeDuration }}. The machine may be undersized or shared with
+            other processes, or the container's CPU limit is too low. `cordwood clients` lists the connected clients,
+            and `cordwood quota set` throttles a client.
 
       # New topics and restarts change leaders too, but neither this often.
       - alert: CordwoodLeadersKeepChanging
@@ -199,11 +196,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Cordwood partitions keep changing their leaders
+          summary: Cordwood partition leaders are changing frequently
           description: >-
-            {{ $value | humanize }} changes in 15 minutes, although no server was restarted. Clients wait at each of
-            them. Servers lose sight of each other: the network drops packets, or a machine or its disk stalls.
-            `cordwood members reachability` shows who does not answer, and `cordwood members rtt` how long it takes.
+            {{ $value | humanize }} leader changes in 15 minutes without a server restart. Each change delays clients.
+            Likely causes are packet loss, or a stalling machine or disk. `cordwood members reachability` shows
+            unresponsive members, and `cordwood members rtt` shows round-trip times.
 
       - alert: CordwoodServerRestarts
         expr: changes(process_start_time_seconds{job="cordwood"}[1h]) > 2
@@ -212,8 +209,8 @@ groups:
         annotations:
           summary: Cordwood server {{ $labels.instance }} has started {{ $value }} times in an hour
           description: >-
-            The process keeps ending. Its log and `journalctl -u cordwood` have the reason; `dmesg` says whether
-            Linux has ended it for lack of memory.
+            The process keeps exiting. See its log and `journalctl -u cordwood` for the reason, and `dmesg` for
+            out-of-memory kills.
 
       # The metric is 0 below a minute.
       - alert: CordwoodClockWrong
@@ -222,11 +219,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The clock of Cordwood server {{ $labels.instance }} is {{ $value | humanizeDuration }} off
+          summary: Clock skew on Cordwood server {{ $labels.instance }} is {{ $value | humanizeDuration }}
           description: >-
-            The other servers have another time. Until the clock is right, the server removes no old records, so its
-            disk fills up, and searches by time find the wrong ones. `cordwood cluster status` compares the servers.
-            Synchronize the clocks, for example with chrony.
+            The clock differs from those of the other servers. Until it is corrected, the server deletes no expired
+            records, so its disk fills up, and lookups by timestamp return the wrong records.
+            `cordwood cluster status` compares the clocks. Synchronize them, for example with chrony.
 
       # Also fires for a group without any consumer, whose lag grows by a second each second.
       - alert: CordwoodGroupFallsBehind
@@ -241,10 +238,10 @@ groups:
         annotations:
           summary: Consumer group {{ $labels.group }} is {{ $value | humanizeDuration }} behind
           description: >-
-            Its oldest unread record is that old, and the group falls further behind.
-            `cordwood group describe {{ $labels.group }}` shows its members and the partitions that wait. Without
-            members, its consumers have stopped. With members, they are too slow or stuck at a record. If nobody
-            needs the group any more: `cordwood group delete {{ $labels.group }}`.
+            Consumer lag, measured as the age of the oldest unread record, is growing.
+            `cordwood group describe {{ $labels.group }}` shows the members and the lag per partition. If there are no
+            members, the consumers have stopped; otherwise they are too slow or stuck on a record. If the group is no
+            longer needed: `cordwood group delete {{ $labels.group }}`.
 
       # By default no transaction may be open for more than 15 minutes: kafka.transactions.timeout_max.
       - alert: CordwoodTransactionStuck
@@ -255,18 +252,18 @@ groups:
         annotations:
           summary: A transaction at Cordwood server {{ $labels.instance }} began {{ $value | humanizeDuration }} ago
           description: >-
-            Readers of committed records wait for it in each of its partitions. `cordwood transaction list` shows
-            its id and state. If it is Ongoing, its producer hangs and has a long timeout:
+            The transaction blocks read_committed consumers in each of its partitions. `cordwood transaction list`
+            shows its id and state. If it is Ongoing, its producer is hung and has a long timeout:
             `cordwood transaction abort ID`. If it is PrepareCommit or PrepareAbort, one of its partitions or groups
-            cannot be written: see `cordwood transaction describe ID` and `cordwood cluster status`.
+            is not writable: see `cordwood transaction describe ID` and `cordwood cluster status`.
 
       - alert: CordwoodCertificateEnds
         expr: cordwood_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels:
           severity: warning
         annotations:
-          summary: The certificate of Cordwood server {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
+          summary: The certificate of Cordwood server {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
           description: >-
-            After that, neither clients nor other servers connect. Replace the files of `tls.cert` and `tls.key`,
-            for example with `cordwood cert server`. The server takes them over by itself;
-            `cordwood cert check HOST:PORT` shows what clients see.
+            After it expires, clients and other servers cannot connect. Replace the `tls.cert` and `tls.key` files,
+            for example with `cordwood cert server`. The server reloads them automatically; verify with
+            `cordwood cert check HOST:PORT`.

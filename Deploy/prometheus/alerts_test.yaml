@@ -119,9 +119,9 @@ tests:
             exp_annotations:
               summary: "Cordwood has partitions without a leader: 3"
               description: >-
-                Nobody can write to these partitions or read from them, because most of their replicas are down or
-                do not reach each other. `cordwood cluster status` names the servers that are missing. Start them
-                again. If their disks are lost, see `cordwood cluster recover`.
+                These partitions are offline for reads and writes, because a majority of their replicas is down or
+                disconnected. Restart the servers that `cordwood cluster status` reports as down.
+                If their disks are lost, see `cordwood cluster recover`.
 
   - name: a disk is low, then full
     interval: 1m
