@@ -41,7 +41,7 @@ public enum ProgramStatus: Int32, Sendable, CaseIterable {
             .batchTooLarge, .invalidBatch, .corruptBatch, .unsupportedCompression,
             .invalidSetting, .unknownSetting, .outOfOrderSequence, .invalidProducerEpoch,
             .invalidTransactionState, .groupNotEmpty, .invalidGroup, .dataDirectoryLocked,
-            .dataDirectoryUnusable,
+            .dataDirectoryUnusable, .memberFenced, .instanceInUse,
             .unsupportedFormat, .addressInUse, .internalError, .unknownKey, .invalidValue,
             .configurationUnreadable, .certificateUnusable, .closed, .unexpectedAnswer,
             .inputUnreadable, .outputFailed, .gossipNotEncrypted, .keysDiffer:

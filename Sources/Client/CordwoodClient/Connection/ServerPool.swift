@@ -98,6 +98,9 @@ final class ServerPool: Sendable {
     /// The first configured server.
     var first: ServerConnection { state.withLock { $0.servers[0] } }
 
+    /// A server that is known to answer, if there is one.
+    var answering: ServerConnection { state.withLock { $0.answering } }
+
     /// Any server but this one, if there is another.
     func other(than server: ServerConnection) -> ServerConnection {
         state.withLock { state in

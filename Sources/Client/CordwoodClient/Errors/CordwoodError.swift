@@ -103,6 +103,10 @@ extension CordwoodError.Code {
     public static let groupNotEmpty = Self(.groupNotEmpty)
     /// The consumer group's name is invalid.
     public static let invalidGroup = Self(.invalidGroup)
+    /// The consumer is no longer a member of its group, or no longer owns the partition.
+    public static let memberFenced = Self(.memberFenced)
+    /// Another member of the group has the same instance id.
+    public static let instanceInUse = Self(.instanceInUse)
     /// No cluster member has that name.
     public static let memberNotFound = Self(.memberNotFound)
     /// The server's access rules do not allow the request.
