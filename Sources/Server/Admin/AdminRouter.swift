@@ -95,24 +95,31 @@ enum AdminRouter {
         api.get("/topics/{topic}/records") { try await records.page($0, $1) }
         api.get("/topics/{topic}/offsets") { try await records.offsets($0, $1) }
         api.get("/topics/{topic}/tail") { try await records.tail($0, $1) }
-        api.get("/whoami") { request, context in
+        api.get("/whoami") { _, context in
+            let scope = parts.broker.scope(of: context.caller, request: "whoami")
+            return Response.json(Array(JSON.object(identity(in: scope)).text.utf8))
+        }
+        api.get("/permissions") { request, context -> Response in
             // The challenge makes a browser prompt for a password, without a denial in the audit log.
             if request.uri.query == "login" { try context.requireAuthentication() }
-            let scope = parts.broker.scope(of: context.caller, request: "whoami")
+            let scope = parts.broker.scope(of: context.caller, request: "permissions")
             let allowed = scope.allowedOperations(on: .cluster)
             let operations = AccessCore.Operation.allCases
                 .filter { allowed.contains(OperationSet($0)) }
                 .map { JSON.string($0.kafkaName) }
-            return Response.json(
-                Array(
-                    JSON.object([
-                        .init("principal", .string(context.caller.principal.name)),
-                        .init("proof", .string("\(context.caller.principal.proof)")),
-                        .init("mode", .string(scope.accessMode.word)),
-                        .init("cluster_operations", .array(operations)),
-                    ]).text.utf8))
+            let members =
+                identity(in: scope) + [JSON.Member("cluster_operations", .array(operations))]
+            return Response.json(Array(JSON.object(members).text.utf8))
         }
         api.get("/openapi.json") { _, _ in Response.json(Array(OpenAPI.document.text.utf8)) }
+    }
+
+    private static func identity(in scope: RequestScope) -> [JSON.Member] {
+        [
+            .init("principal", .string(scope.caller.principal.name)),
+            .init("proof", .string("\(scope.caller.principal.proof)")),
+            .init("mode", .string(scope.accessMode.word)),
+        ]
     }
 }
 

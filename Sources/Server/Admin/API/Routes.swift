@@ -77,6 +77,12 @@ extension Route {
         Route(
             .post, "/groups/{group}/reset-offsets", Groups.ResetOffsets.descriptor,
             Groups.ResetOffsets.Input.self, Groups.ResetOffsets.Output.self),
+        Route(
+            .get, "/groups/{group}/settings", Groups.GetGroupSettings.descriptor,
+            Groups.GetGroupSettings.Input.self, Groups.GetGroupSettings.Output.self),
+        Route(
+            .patch, "/groups/{group}/settings", Groups.ConfigureGroup.descriptor,
+            Groups.ConfigureGroup.Input.self, Groups.ConfigureGroup.Output.self),
     ]
 
     private static let transactions: [Route] = [
