@@ -28,7 +28,7 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             guard request.partitionCount >= 0 else {
                 throw Fault(
                     .invalidPartitionCount,
-                    "a topic has 1 to 1024 partitions, not \(request.partitionCount)")
+                    "the partition count must be between 1 and 1024, not \(request.partitionCount)")
             }
             let count = request.partitionCount == 0 ? nil : Int(request.partitionCount)
             let change = AuditChange.createTopic(partitions: count, settings: request.settings)
@@ -45,12 +45,14 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ListTopicsRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListTopicsResponse> {
         let scope = serviceContext.scope(of: request.metadata, context)
-        return ServerResponse(
-            message: .with {
-                $0.topics = scope.topics.filter { !$0.isInternal }.map {
-                    Cordwood_V1_Topic($0, in: scope)
-                }
-            })
+        let topics = scope.topics.filter { !$0.isInternal }
+        var response = Cordwood_V1_ListTopicsResponse()
+        response.topics = topics.map { Cordwood_V1_Topic($0, in: scope) }
+        if request.message.statistics {
+            let statistics = await TopicStatistics.collect(of: topics, in: scope, at: broker)
+            for index in topics.indices { response.topics[index].statistics = statistics[index] }
+        }
+        return ServerResponse(message: response)
     }
 
     func describeTopic(
@@ -148,7 +150,7 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             guard before >= -1 else {
                 throw Fault(
                     .invalidArgument,
-                    "before_offset is an offset, or -1 for the end, not \(before)")
+                    "before_offset must be an offset, or -1 for the end, not \(before)")
             }
             let offset = try await partition.deleteRecords(
                 before: before < 0 ? nil : Offset(before))
@@ -164,10 +166,12 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         guard servers.count > 1,
             let leadership = broker.leadership(of: topic.topicID, partition: partition.number)
         else { return }
-        message.replicas = leadership.replicas.compactMap { number in
-            servers.first { $0.number == number }?.name
-        }
-        message.leaderAddress = broker.leader(of: partition)?.grpcAddress ?? ""
+        func name(of number: UInt32) -> String? { servers.first { $0.number == number }?.name }
+        message.replicas = leadership.replicas.compactMap(name)
+        message.inSyncReplicas = leadership.inSync.compactMap(name)
+        let leader = broker.leader(of: partition)
+        message.leader = leader?.name ?? ""
+        message.leaderAddress = leader?.grpcAddress ?? ""
     }
 }
 
