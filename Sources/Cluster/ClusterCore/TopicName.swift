@@ -19,7 +19,7 @@ public enum TopicName {
                 "the topic name has \(bytes.count) characters, the limit is \(lengthMax)")
         }
         guard name != ".", name != ".." else {
-            throw Fault(.invalidTopicName, "a topic cannot be called \(name)")
+            throw Fault(.invalidTopicName, "a topic cannot be named \(name)")
         }
         guard bytes.allSatisfy(isAllowed) else {
             throw Fault(

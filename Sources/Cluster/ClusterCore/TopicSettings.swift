@@ -144,7 +144,7 @@ public struct TopicSettings: Sendable, Equatable {
     public mutating func set(_ name: String, to value: String) throws(Fault) {
         guard let definition = TopicSettingDefinition.named(name) else {
             throw Fault(
-                .unknownSetting, "there is no topic setting \(TopicName.quoted(name))",
+                .unknownSetting, "unknown topic setting \(TopicName.quoted(name))",
                 hint: "use one of: " + Self.names.joined(separator: ", "))
         }
         definition.field.write(try definition.plain(value), &self)

@@ -37,8 +37,9 @@ struct CasbinModel {
         else {
             throw Fault(
                 .invalidValue,
-                "the model is not that of the book, which compares sub, obj and act with ==",
-                hint: "Express other policies by access rules: cordwood acl.")
+                "unsupported Casbin model: it must compare sub, obj and act with ==, as in "
+                    + "Distributed Services with Go",
+                hint: "Use access rules for other policies: cordwood acl.")
         }
         hasEffects = policy == Self.policies[1]
         denies = effect == Self.effects[1]

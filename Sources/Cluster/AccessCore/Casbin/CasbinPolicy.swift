@@ -56,13 +56,14 @@ public enum CasbinPolicy {
         let (name, object, action) = (fields[1], fields[2], fields[3])
         guard (name.removingBytes(prefix: Principal.typePrefix) ?? name) != AccessRule.everybody
         else {
-            throw Fault(.invalidValue, "the name * would be everybody")
+            throw Fault(.invalidValue, "the name * is not allowed: it would match every user")
         }
         let effect: AccessRule.Effect
         switch model.hasEffects ? fields[4] : "allow" {
         case "allow": effect = .allow
         case "deny": effect = .deny
-        default: throw Fault(.invalidValue, "the effect is allow or deny, not \(quoted(fields[4]))")
+        default:
+            throw Fault(.invalidValue, "the effect must be allow or deny, not \(quoted(fields[4]))")
         }
         // The model does not look at them.
         if effect == .deny, !model.denies { return [] }
@@ -77,7 +78,8 @@ public enum CasbinPolicy {
                 effect == .deny
                 ? [read] : [read, AccessRule(effect, name, .read, on: .group, .all)]
         default:
-            throw Fault(.invalidValue, "the action is produce or consume, not \(quoted(action))")
+            throw Fault(
+                .invalidValue, "the action must be produce or consume, not \(quoted(action))")
         }
         for rule in rules { try rule.check() }
         return rules

@@ -58,15 +58,16 @@ public struct QuotaSubject: Sendable {
         guard (address == nil) != (user == nil && clientID == nil) else {
             throw Fault(
                 .invalidArgument,
-                "a quota is for a user, a client id or both, or for an IP address")
+                "a quota must apply to a user, a client id or both, or to an IP address")
         }
-        try Self.check(user, "a user's name", sizeMax: AccessRule.principalSizeMax)
+        try Self.check(user, "a user name", sizeMax: AccessRule.principalSizeMax)
         try Self.check(clientID, "a client id", sizeMax: Self.clientIDSizeMax)
         guard let address, address != Self.everybody else { return }
         guard AddressRange.address(of: address) != nil, !address.utf8.contains(UInt8(ascii: "%"))
         else {
             throw Fault(
-                .invalidArgument, "a quota's address is an IP address or *, not \(quoted(address))")
+                .invalidArgument,
+                "a quota's address must be an IP address or *, not \(quoted(address))")
         }
     }
 
@@ -77,7 +78,8 @@ public struct QuotaSubject: Sendable {
         guard (1...sizeMax).contains(name.utf8.count), !name.hasControlCharacters else {
             throw Fault(
                 .invalidArgument,
-                "\(what) has 1 to \(sizeMax) bytes without control characters, not \(quoted(name))")
+                "\(what) must have 1 to \(sizeMax) bytes without control characters, not "
+                    + "\(quoted(name))")
         }
     }
 }
@@ -135,14 +137,14 @@ public struct ClientQuota: Sendable, Equatable {
             throw Fault(
                 .invalidArgument,
                 subject.address == nil
-                    ? "a limit of connections is for an IP address, not for a user or a client id"
-                    : "an IP address has a limit of connections only, not \(kind.kafkaName)")
+                    ? "a connection limit applies to an IP address, not to a user or a client id"
+                    : "an IP address supports only a connection limit, not \(kind.kafkaName)")
         }
         guard (1...Self.limitMax).contains(limit) else {
             throw Fault(
                 .invalidArgument,
-                "\(kind.kafkaName) is 1 to \(Self.limitMax), not \(limit)",
-                hint: "To keep clients out, use cordwood acl deny.")
+                "\(kind.kafkaName) must be 1 to \(Self.limitMax), not \(limit)",
+                hint: "To block clients, use cordwood acl deny.")
         }
     }
 

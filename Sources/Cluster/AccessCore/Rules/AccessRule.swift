@@ -86,21 +86,22 @@ public struct AccessRule: Sendable {
 
     /// Throws ``Faults/ErrorCode/invalidArgument`` for a rule that could never apply, or is too long.
     public func check() throws(Fault) {
-        try Self.check(principal, "a principal's name", sizeMax: Self.principalSizeMax)
-        try Self.check(pattern.name, "a resource's name", sizeMax: Self.nameSizeMax)
+        try Self.check(principal, "a principal name", sizeMax: Self.principalSizeMax)
+        try Self.check(pattern.name, "a resource name", sizeMax: Self.nameSizeMax)
         guard
             kind != .cluster
                 || !pattern.isPrefix && pattern.name.isIdentical(to: Resource.cluster.name)
         else {
             throw Fault(
                 .invalidArgument,
-                "the cluster's only name is \(Resource.cluster.name), not \(quoted(pattern.name))")
+                "the cluster resource must be named \(Resource.cluster.name), not "
+                    + "\(quoted(pattern.name))")
         }
         guard host == "*" || AddressRange(host) != nil else {
             throw Fault(
                 .invalidArgument,
-                "a rule's host is an IP address, a network such as 10.0.0.0/8, or *, "
-                    + "not \(quoted(host))")
+                "a rule's host must be an IP address, a network such as 10.0.0.0/8, or *, not "
+                    + "\(quoted(host))")
         }
     }
 
@@ -110,7 +111,8 @@ public struct AccessRule: Sendable {
         guard (1...sizeMax).contains(text.utf8.count), !text.hasControlCharacters else {
             throw Fault(
                 .invalidArgument,
-                "\(what) has 1 to \(sizeMax) bytes without control characters, not \(quoted(text))")
+                "\(what) must have 1 to \(sizeMax) bytes without control characters, not "
+                    + "\(quoted(text))")
         }
     }
 }

@@ -46,17 +46,17 @@ public struct ScramCredential: Sendable, Equatable {
         guard Self.iterationsRange.contains(iterations) else {
             throw Fault(
                 .invalidArgument,
-                "\(mechanism.name) takes \(Self.iterationsRange.lowerBound) to "
+                "\(mechanism.name) requires \(Self.iterationsRange.lowerBound) to "
                     + "\(Self.iterationsRange.upperBound) iterations, not \(iterations)")
         }
         guard Self.saltRange.contains(salt.count) else {
             throw Fault(
                 .invalidArgument,
-                "a salt has \(Self.saltRange.lowerBound) to \(Self.saltRange.upperBound) bytes, "
-                    + "not \(salt.count)")
+                "a salt must have \(Self.saltRange.lowerBound) to \(Self.saltRange.upperBound) "
+                    + "bytes, not \(salt.count)")
         }
         guard storedKey.count == mechanism.keySize, serverKey.count == mechanism.keySize else {
-            throw Fault(.invalidArgument, "a key of \(mechanism.name) has the wrong length")
+            throw Fault(.invalidArgument, "a \(mechanism.name) key has the wrong length")
         }
     }
 }

@@ -15,17 +15,18 @@ public enum UserName {
         guard (1...sizeMax).contains(name.utf8.count) else {
             throw Fault(
                 .invalidArgument,
-                "a user's name has 1 to \(sizeMax) bytes, not \(name.utf8.count)")
+                "a user name must have 1 to \(sizeMax) bytes, not \(name.utf8.count)")
         }
         guard name != AccessRule.everybody else {
-            throw Fault(.invalidArgument, "a user cannot have the name *, which means everybody")
+            throw Fault(.invalidArgument, "the user name * is reserved: it matches every user")
         }
         guard !name.hasControlCharacters, !name.utf8.contains(UInt8(ascii: ",")),
             !name.utf8.contains(UInt8(ascii: "="))
         else {
             throw Fault(
                 .invalidArgument,
-                "the user's name \(quoted(name)) has a comma, an equals sign or a control character"
+                "the user name \(quoted(name)) contains a comma, an equals sign or a control "
+                    + "character"
             )
         }
     }

@@ -94,11 +94,11 @@ public struct Founding: Sendable, Equatable {
         switch (step, discovery) {
         case (.join, _), (.wait, _), (_, .complete): return step
         case (_, .unresolved(let name)):
-            return .wait("\(name) (gossip.discover) to resolve, before a cluster is founded")
+            return .wait("\(name) (gossip.discover) to resolve, before bootstrapping a cluster")
         case (_, .unanswered(let name, let addresses)):
             return .wait(
-                "all servers at \(name) (gossip.discover), which may have a cluster already: "
-                    + "no answer from \(addresses.joined(separator: ", "))")
+                "all servers at \(name) (gossip.discover), which may already form a cluster: no "
+                    + "response from \(addresses.joined(separator: ", "))")
         }
     }
 
@@ -112,23 +112,24 @@ public struct Founding: Sendable, Equatable {
         // Members that do not answer are a cluster as well.
         guard memberships.isEmpty else { return .join(Self.clusters(memberships)) }
         guard let place else {
-            return .wait("the cluster that \(seeds[0]) founds; this server is no seed itself")
+            return .wait("\(seeds[0]) to bootstrap the cluster; this server is not a seed")
         }
         if place > 0 {
             if let flaw = flaw(of: 0, others) {
-                return .wait("\(seeds[0]), which founds the cluster: it \(flaw)")
+                return .wait("\(seeds[0]) to bootstrap the cluster: it \(flaw)")
             }
             return .promise(notices(of: 0, others)[0].store)
         }
         // A name with several addresses makes each of their servers the only seed.
         if seeds.count == 1, notices(of: 0, others).contains(where: { $0.store < store }) {
-            return .wait("the cluster that another server at \(seeds[0]) founds")
+            return .wait("another server at \(seeds[0]) to bootstrap the cluster")
         }
         let flaws = seeds.indices.dropFirst().compactMap { place in
             flaw(of: place, others).map { "\(seeds[place]) \($0)" }
         }
         return flaws.isEmpty
-            ? .found : .wait("all seeds, to found the cluster: " + flaws.joined(separator: "; "))
+            ? .found
+            : .wait("all seeds, to bootstrap the cluster: " + flaws.joined(separator: "; "))
     }
 
     /// Whether a server that is alone in an unused cluster gives that up, and begins as a new one.
@@ -162,23 +163,23 @@ public struct Founding: Sendable, Equatable {
     /// Why a seed does not count as ready; `nil` if it does.
     private func flaw(of other: Int, _ others: [Sighting]) -> String? {
         let notices = notices(of: other, others)
-        guard let notice = notices.first else { return "has not answered" }
+        guard let notice = notices.first else { return "has not responded" }
         guard notices.count == 1 else { return "is the address of several servers" }
-        guard notice.list == list else { return "has another list of seeds or cluster.expect" }
+        guard notice.list == list else { return "has a different seed list or cluster.expect" }
         // The first one promises nothing.
         guard place == 0, notice.promise != store else { return nil }
         return notice.promise == nil
-            ? "has not promised to join yet"
-            : "has promised to join a server with another data directory; if that one is lost, "
-                + "empty the data directory of \(seeds[other])"
+            ? "has not agreed to join yet"
+            : "has agreed to join a server with a different data directory; if that directory is "
+                + "lost, empty the data directory of \(seeds[other])"
     }
 
     private func reason(toTrust promise: StoreID, _ others: [Sighting]) -> String {
         let first = notices(of: 0, others).first
         guard place != 0, let first, first.store != promise else {
-            return "the cluster that \(seeds[0]) founds"
+            return "\(seeds[0]) to bootstrap the cluster"
         }
-        return "the server that it has promised to join, but \(seeds[0]) has another data "
-            + "directory now; if the old one is lost, empty that of this server as well"
+        return "the server that it agreed to join, but \(seeds[0]) now has a different data "
+            + "directory; if the old one is lost, empty this server's data directory as well"
     }
 }

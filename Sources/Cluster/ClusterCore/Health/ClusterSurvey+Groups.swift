@@ -112,7 +112,7 @@ extension ClusterSurvey {
                     + (away.isEmpty
                         ? ""
                         : ": \(Self.list(away)) of \(numbers.count) "
-                            + (away.count == 1 ? "does not answer" : "do not answer")),
+                            + (away.count == 1 ? "is not responding" : "are not responding")),
                 remedy: remedy(forLackOf: away), servers: away))
     }
 
@@ -124,8 +124,8 @@ extension ClusterSurvey {
         health.allowsRestart = false
         health.problems.append(
             ClusterProblem(
-                .underReplicated, "the metadata log has fewer than three voters yet",
-                remedy: "Wait: the other servers get their votes once they have caught up."))
+                .underReplicated, "the metadata log still has fewer than three voters",
+                remedy: "Wait: the other servers become voters once they have caught up."))
     }
 
     private func judgeLeaderless(_ partitions: [Group], _ health: inout ClusterHealth) {
@@ -141,8 +141,8 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .noLeader,
-                    "\(Self.partitions(lost.count)) without a leader, since no majority of the "
-                        + "replicas answers: \(Self.list(lost.map(\.name)))",
+                    "\(Self.partitions(lost.count)) offline because a majority of the replicas "
+                        + "is unavailable: \(Self.list(lost.map(\.name)))",
                     remedy: remedy(forLackOf: away), servers: away))
         }
         let others = partitions.filter { !isMinority($0) }
@@ -150,7 +150,7 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .noLeader,
-                    "\(Self.partitions(others.count)) without a leader at the moment: "
+                    "\(Self.partitions(others.count)) currently without a leader: "
                         + Self.list(others.map(\.name)),
                     remedy: remedy(forLackOf: [])))
         }
@@ -158,9 +158,9 @@ extension ClusterSurvey {
 
     private func remedy(forLackOf servers: [UInt32]) -> String {
         servers.isEmpty
-            ? "Wait some seconds for an election. If none succeeds, the servers' logs say why."
-            : "Start \(Self.list(servers)) again. If the disks are lost for good: cordwood cluster "
-                + "recover"
+            ? "Wait a few seconds for a leader election. If none succeeds, check the server logs."
+            : "Start \(Self.list(servers)) again. If the disks are permanently lost: cordwood "
+                + "cluster recover"
     }
 
     // MARK: Replicas
@@ -179,19 +179,19 @@ extension ClusterSurvey {
             health.allowsRestart = false
             var problem = ClusterProblem(
                 .behind,
-                "\(name(server)) is catching up with \(names): \(missing) batches are missing",
-                remedy: "Wait, and restart no other server: cordwood cluster status --wait",
+                "\(name(server)) is catching up with \(names): \(missing) batches behind",
+                remedy: "Wait, and do not restart any other server: cordwood cluster status --wait",
                 servers: [server])
             if let obstacle {
                 problem.message = "\(name(server)) cannot catch up with \(names): \(obstacle)"
                 problem.remedy =
                     report.disk == .full
-                    ? "Remove the obstacle; the server then catches up by itself."
-                    : "Wait for their repair, and restart no other server: cordwood cluster status --wait"
+                    ? "Fix the cause; the server then catches up automatically."
+                    : "Wait for the repair, and do not restart any other server: cordwood cluster status --wait"
             } else if missing == 0 {
-                problem.message = "\(name(server)) does not answer the leaders of \(names)"
+                problem.message = "\(name(server)) is not responding to the leaders of \(names)"
                 problem.remedy =
-                    "If this stays, check the network between the servers' listen.peers.address."
+                    "If this persists, check connectivity between the servers on listen.peers.address."
             }
             health.problems.append(problem)
         }
@@ -209,7 +209,8 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .underReplicated,
-                    "\(Self.partitions(unfinished.count)) without all replicas yet: "
+                    "\(unfinished.count) under-replicated "
+                        + (unfinished.count == 1 ? "partition: " : "partitions: ")
                         + Self.list(unfinished.map(\.name)),
                     remedy: "Wait: their leaders copy the records to the new replicas."))
         }
@@ -237,15 +238,16 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .fewReplicas, isWarning: isPlanned,
-                    "\(Self.partitions(names.count)) with fewer than three replicas, which "
-                        + "the loss of one server can stop: \(Self.list(names))",
+                    "\(Self.partitions(names.count)) with fewer than three replicas, which one "
+                        + "server failure can take offline: \(Self.list(names))",
                     remedy: remedy))
         }
         report(
             names(where: grows), isPlanned: openCount < 3,
-            "Wait: they get more as soon as three servers take new replicas.")
+            "Wait: replicas are added as soon as three servers accept new ones.")
         report(
             names { !grows($0, from: $1) }, isPlanned: true,
-            "Let the cluster choose the number: cordwood topic config TOPIC --set replicas=auto")
+            "Let the cluster choose the replication factor: cordwood topic config TOPIC --set replicas=auto"
+        )
     }
 }

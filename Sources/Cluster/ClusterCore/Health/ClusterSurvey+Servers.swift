@@ -35,9 +35,9 @@ extension ClusterSurvey {
             ClusterProblem(
                 .sameName, isWarning: true,
                 "servers \(other.number) and \(server) both have the name \(known.name)",
-                remedy: "Restart one of them with a node.id of its own. Server \(server) took over "
-                    + "the replicas of server \(other.number) while that was down: to use it again, "
-                    + "cordwood cluster maintenance \(other.number) off",
+                remedy: "Restart one of them with a unique node.id. Server \(server) took over the "
+                    + "replicas of server \(other.number) while it was down; to return it to "
+                    + "service: cordwood cluster maintenance \(other.number) off",
                 servers: [other.number, server]))
     }
 
@@ -54,10 +54,10 @@ extension ClusterSurvey {
                 server.mode == .maintenance
                     ? ClusterProblem(
                         .notInUse, isWarning: true, "\(name) is in maintenance",
-                        remedy: "When the work is done: cordwood cluster maintenance "
+                        remedy: "When maintenance is complete: cordwood cluster maintenance "
                             + "\(server.number) off", servers: [server.number])
                     : ClusterProblem(
-                        .notInUse, isWarning: true, "\(name) is drained, and has \(replicas)",
+                        .notInUse, isWarning: true, "\(name) is draining and has \(replicas)",
                         remedy: server.replicaCount > 0
                             ? "Wait until they have moved to other servers."
                             : "Remove the server: cordwood cluster remove \(server.number)",
@@ -75,8 +75,8 @@ extension ClusterSurvey {
 
     private func silent(_ server: UInt32) -> ClusterProblem {
         ClusterProblem(
-            .serverSilent, "\(name(server)) is connected, but does not answer",
-            remedy: "Look at the load and the disk of its machine, then at the server's log.",
+            .serverSilent, "\(name(server)) is connected but not responding",
+            remedy: "Check the load and the disk of its machine, then the server log.",
             servers: [server])
     }
 
@@ -93,30 +93,31 @@ extension ClusterSurvey {
         {
             return ClusterProblem(
                 .oldCopy,
-                "\(name(server)) was started with an old copy of its data directory, and refused",
-                remedy: "Start it with the latest one. If that is lost, start it with an empty "
-                    + "directory: it joins the cluster anew.",
+                "\(name(server)) was rejected: it was started with an old copy of its data directory",
+                remedy:
+                    "Start it with the latest data directory. If that is lost, start it with an "
+                    + "empty one: it rejoins as a new server.",
                 servers: [server])
         }
         if known?.mode == .maintenance {
             return ClusterProblem(
                 .serverDown, isWarning: true, "\(name(server)) is down for maintenance",
-                remedy: "Start it again when the work is done.", servers: [server])
+                remedy: "Start it again when maintenance is complete.", servers: [server])
         }
         if let heir = heir(of: server) {
             return ClusterProblem(
                 .serverDown, isWarning: isEmptied(server),
-                "\(name(server)) is down, and server \(heir) has taken its place",
+                "\(name(server)) is down and has been replaced by server \(heir)",
                 remedy: isEmptied(server)
                     ? "Remove it: cordwood cluster remove \(server)"
-                    : "Wait until server \(heir) has its replicas. Those without another copy "
-                        + "need server \(server) back.",
+                    : "Wait until server \(heir) has copied its replicas. Partitions with no other "
+                        + "replica need server \(server) back.",
                 servers: [server])
         }
         if known?.mode == .draining {
             return ClusterProblem(
                 .serverDown, isWarning: isEmptied(server), "\(name(server)) is down",
-                remedy: "Other servers take its replicas over.", servers: [server])
+                remedy: "Its replicas are being reassigned to other servers.", servers: [server])
         }
         let member = members.last { $0.storeID == known?.store.text }
         guard member?.status == .alive else {
@@ -132,9 +133,9 @@ extension ClusterSurvey {
         return ClusterProblem(
             .serverDown,
             "server \(asker) has no connection to \(name(server)) at \(address)",
-            remedy: "Start it again if it is down. Otherwise check that the servers reach each "
-                + "other's listen.peers.address and have a gossip key in common; their logs name "
-                + "the reason.",
+            remedy: "Start it again if it is down. Otherwise check that the servers can reach each "
+                + "other's listen.peers.address and share a gossip key; their logs give the "
+                + "reason.",
             servers: [server])
     }
 
@@ -147,15 +148,15 @@ extension ClusterSurvey {
                 ClusterProblem(
                     .diskLow, isWarning: true,
                     "the disk of \(name(server)) is nearly full: \(free)",
-                    remedy: "Make room, or shorten the retention of topics.", servers: [server]))
+                    remedy: "Free disk space, or shorten topic retention.", servers: [server]))
         case .full:
             health.allowsRestart = false
             health.problems.append(
                 ClusterProblem(
                     .diskFull,
-                    "the disk of \(name(server)) is full and takes no records: \(free)",
-                    remedy: "Make room, or lower disk.critical and shorten the retention of "
-                        + "topics. The server then continues by itself.",
+                    "the disk of \(name(server)) is full and writes are rejected: \(free)",
+                    remedy: "Free disk space, or lower disk.critical and shorten topic retention. "
+                        + "Writes then resume automatically.",
                     servers: [server]))
         }
         if !report.failures.isEmpty {
@@ -167,15 +168,15 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .gossipEnded,
-                    "\(name(server)) takes no part in gossip: \(report.gossipTrouble)",
-                    remedy: "Remove the cause, then restart the server.", servers: [server]))
+                    "\(name(server)) is not running gossip: \(report.gossipTrouble)",
+                    remedy: "Fix the cause, then restart the server.", servers: [server]))
         }
         judge(server, report.plaintext, &health)
         if report.lacksSeeds, numbers.count > 1 {
             health.problems.append(
                 ClusterProblem(
                     .noSeeds, isWarning: true,
-                    "\(name(server)) has no seeds: if it lost its disk, it would found another "
+                    "\(name(server)) has no seeds: if it lost its disk, it would bootstrap a new "
                         + "cluster",
                     remedy:
                         "Set its gossip.seeds to the gossip address of another server\(example(for: server)).",
@@ -190,14 +191,14 @@ extension ClusterSurvey {
         switch plaintext {
         case .refused: return
         case .optional:
-            fault = "takes clients without TLS, since its tls.mode is optional"
+            fault = "accepts clients without TLS, because its tls.mode is optional"
             remedy =
-                "When cordwood clients --plaintext lists none but itself, restart the server with "
+                "When cordwood clients --plaintext lists only itself, restart the server with "
                 + "tls.mode required."
         case .open:
-            fault = "takes clients from other machines without TLS"
+            fault = "accepts clients from other machines without TLS"
             remedy =
-                "Set tls.cert, tls.key and tls.ca: docs/guides/security.md says how to change to TLS."
+                "Set tls.cert, tls.key and tls.ca; docs/guides/security.md describes the migration to TLS."
         }
         health.problems.append(
             ClusterProblem(
@@ -227,8 +228,8 @@ extension ClusterSurvey {
                     hasNamesake ? .sameName : .notAdmitted, isWarning: true,
                     "a new server with the name \(refusal.name) was not admitted: \(refusal.reason)",
                     remedy: hasNamesake
-                        ? "Start the new server with a node.id of its own."
-                        : "Remove the cause; the server asks again by itself."))
+                        ? "Start the new server with a unique node.id."
+                        : "Fix the cause; the server retries automatically."))
         }
         // A new server publishes the id of its store once it was admitted.
         let waiting = members.filter { member in
@@ -240,8 +241,8 @@ extension ClusterSurvey {
             health.problems.append(
                 ClusterProblem(
                     .notAdmitted, isWarning: true,
-                    "the server \(member.name) at \(member.address) waits to be admitted",
-                    remedy: "If it goes on waiting, its log says why."))
+                    "the server \(member.name) at \(member.address) is waiting to be admitted",
+                    remedy: "If this persists, check its log."))
         }
     }
 
@@ -262,8 +263,9 @@ extension ClusterSurvey {
                         + "\(clock.lead > median.lead ? "ahead of" : "behind") that of "
                         + name(median.server),
                     remedy:
-                        "Synchronize the clocks, as with chrony: searches by time depend on them, and a "
-                        + "server that is over a minute off removes no records by age.",
+                        "Synchronize the clocks, for example with chrony. Timestamp lookups "
+                        + "depend on them, and time-based retention is suspended on a server "
+                        + "whose clock is more than a minute off.",
                     servers: [clock.server, median.server].sorted()))
         }
     }
@@ -284,7 +286,7 @@ extension ClusterSurvey {
                     + "different access rules",
                 remedy:
                     "Copy the files of auth.casbin.model and auth.casbin.policy to all servers, "
-                    + "which read them again within 10 seconds.",
+                    + "which reload them within 10 seconds.",
                 servers: others))
     }
 }

@@ -16,7 +16,7 @@ struct CompactionReview {
                     .compactionFailed, isWarning: true,
                     "\(survey.name(server)) cannot compact \(ClusterSurvey.list(names)): "
                         + first.reason,
-                    remedy: "Remove the cause; the server tries again by itself.", servers: [server]
+                    remedy: "Fix the cause; the server retries automatically.", servers: [server]
                 ))
         }
         for late in Set(report.delayedPurges.flatMap(\.servers)).sorted() {

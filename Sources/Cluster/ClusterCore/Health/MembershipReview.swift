@@ -38,7 +38,7 @@ struct MembershipReview {
         guard joined < total else { return nil }
         return ClusterProblem(
             .notAdmitted, "only \(joined) of the \(total) servers of cluster.expect have joined",
-            remedy: "Wait. If the others do not join, their logs name the reason.")
+            remedy: "Wait. If the other servers do not join, check their logs.")
     }
 
     private func foreignClusters(besides id: StoreID) -> [ClusterProblem] {
@@ -50,11 +50,11 @@ struct MembershipReview {
                 .map { "\($0.member.name) at \($0.member.address)" }
             return ClusterProblem(
                 .foreignCluster,
-                "another cluster, \(cluster.text), has the name \(survey.clusterName) as well: "
+                "another cluster, \(cluster.text), is also named \(survey.clusterName): "
                     + ClusterSurvey.list(servers),
-                remedy: "Clusters do not merge. Restart the servers that are to join with "
-                    + "gossip.seeds of the other cluster and, unless they are unused, with empty "
-                    + "data directories. To keep both, give one another cluster.name.")
+                remedy: "Clusters do not merge. To move servers, restart them with the other "
+                    + "cluster's gossip.seeds and, unless they are unused, with empty data "
+                    + "directories. To keep both clusters, change the cluster.name of one.")
         }
     }
 
@@ -74,7 +74,7 @@ struct MembershipReview {
             else { return nil }
             return ClusterProblem(
                 .notAdmitted, isWarning: true,
-                "server \(server.number) (\(member.name)) was removed, and still runs at "
+                "server \(server.number) (\(member.name)) was removed but is still running at "
                     + member.address,
                 remedy: "Stop it. With an empty data directory, it joins as a new server.")
         }
@@ -88,9 +88,9 @@ struct MembershipReview {
         }
         return copies.sorted { $0.name < $1.name }.map { copy in
             ClusterProblem(
-                .copyRefused, isWarning: true, "\(copy.name) was refused: \(copy.reason)",
-                remedy: "Stop the copy, or give it a cluster.name and gossip keys of its own. This "
-                    + "warning ends 10 minutes after its last attempt.")
+                .copyRefused, isWarning: true, "\(copy.name) was rejected: \(copy.reason)",
+                remedy: "Stop the copy, or give it its own cluster.name and gossip keys. This "
+                    + "warning clears 10 minutes after its last connection attempt.")
         }
     }
 }

@@ -66,12 +66,12 @@ struct RackReview {
     }
 
     private func problem(_ finding: Finding, names: String, racks: String) -> ClusterProblem {
-        let loss = "the loss of rack \(racks) would stop \(names)"
-        let crowding = "one rack has more replicas than necessary of \(names)"
+        let loss = "the loss of rack \(racks) would take \(names) offline"
+        let crowding = "the replicas of \(names) are unevenly distributed across racks"
         let wait =
             isAutomatic
-            ? "Wait: the controller moves replicas to other racks. If none move, raise the limit of "
-                + "open files of the servers there."
+            ? "Wait: the controller moves replicas to other racks. If none move, raise the open "
+                + "file limit of the servers in those racks."
             : "Upgrade all servers: the controller then moves replicas to other racks."
         let (message, remedy) =
             switch finding {
@@ -80,8 +80,8 @@ struct RackReview {
             case .blocked:
                 (
                     crowding,
-                    "Replicas move once their servers, and one in another rack, are up and in use, "
-                        + "and that one has 20 % of its disk free."
+                    "Replicas move once their servers and a target server in another rack are up "
+                        + "and in service, and the target has 20 % of its disk free."
                 )
             case .fewServers:
                 (loss, "Add servers to the other racks, and use an odd number of replicas.")

@@ -18,11 +18,11 @@ package struct Readiness: Sendable {
         package var reason: String {
             switch self {
             case .removed: "the server was removed from its cluster"
-            case .stopping: "the server was asked to stop"
-            case .isolated: "the server does not reach most of its cluster"
-            case .starting: "the server recovers its logs, or waits for the state of its cluster"
-            case .catchingUp: "replicas on the server lack records or their votes"
-            case .full: "the disk is full, and the server takes no records"
+            case .stopping: "the server is shutting down"
+            case .isolated: "the server cannot reach a majority of its cluster"
+            case .starting: "the server is recovering its logs or waiting for cluster metadata"
+            case .catchingUp: "replicas on the server are catching up or are not voters yet"
+            case .full: "the disk is full and writes are rejected"
             }
         }
     }

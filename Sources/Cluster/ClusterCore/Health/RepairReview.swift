@@ -15,16 +15,18 @@ struct RepairReview {
         let single = failures.first { !hasMajority(without: server, $0) }
         let remedy =
             if kept != nil {
-                "Stop the server, move the replica's folder out of the data directory, and start it: the "
-                    + "replica is then rebuilt. `cordwood debug dump-segment` lists the batches in its files."
+                "Stop the server, move the replica's directory out of the data directory, and "
+                    + "start the server: the replica is then rebuilt. `cordwood debug "
+                    + "dump-segment` lists the batches in its files."
             } else if lasting != nil {
                 "Replace the disk, and start the server with an empty data directory."
             } else if single != nil {
                 "The other replicas have no majority to rebuild it from. After a failed write or sync, "
                     + "restart the server. For damaged or missing files, see docs/durability.md#damage."
             } else {
-                "Wait for the repair from the other replicas, and restart no other server: cordwood "
-                    + "cluster status --wait. If it does not end, see docs/durability.md#damage."
+                "Wait for the repair from the other replicas, and do not restart any other "
+                    + "server: cordwood cluster status --wait. If it does not finish, see "
+                    + "docs/durability.md#damage."
             }
         let names = ClusterSurvey.list(failures.map(name))
         let reason = (kept ?? lasting ?? single ?? failures[0]).reason

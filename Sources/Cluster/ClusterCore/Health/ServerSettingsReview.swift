@@ -68,7 +68,7 @@ public struct ServerSettingsReview: Sendable {
             survey.cluster.featureLevel < level
             ? "Named listeners need feature level \(level). Upgrade all servers, and raise "
                 + "cluster.feature_level_max where it is set."
-            : "Set \(NamedListener.keyPrefix)\(name).advertise to an address that clients reach."
+            : "Set \(NamedListener.keyPrefix)\(name).advertise to an address that clients can reach."
         return ClusterProblem(
             .unreachableAddress, isWarning: true,
             "no server has registered the Kafka listener \(name): its clients see only the server "
@@ -101,7 +101,7 @@ public struct ServerSettingsReview: Sendable {
                 .sameAddress,
                 "\(ClusterSurvey.list(servers)) advertise the same \(name) address \(address), so "
                     + "clients cannot reach the leader of every partition",
-                remedy: "Set \(key).advertise of each server to an address that leads only to it.",
+                remedy: "Set \(key).advertise to a unique address on each server.",
                 servers: servers)
         }
     }
@@ -123,7 +123,7 @@ public struct ServerSettingsReview: Sendable {
                 .unreachableAddress, isWarning: true,
                 "\(fault), unlike other servers: clients cannot reach every partition's leader",
                 remedy:
-                    "Set \(key).address, or \(key).advertise, to an address that clients reach.",
+                    "Set \(key).address or \(key).advertise to an address that clients can reach.",
                 servers: $0.servers)
         }
     }

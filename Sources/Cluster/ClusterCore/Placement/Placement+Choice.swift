@@ -40,18 +40,19 @@ extension Placement {
     private static func check(_ count: Int, servers: Int, usable: Int) throws(Fault) {
         guard (1...ReplicaSet.countMax).contains(count) else {
             throw Fault(
-                .invalidSetting, "a topic has 1 to \(ReplicaSet.countMax) replicas, not \(count)")
+                .invalidSetting,
+                "the replication factor must be 1 to \(ReplicaSet.countMax), not \(count)")
         }
         guard count <= servers else {
             throw Fault(
                 .invalidSetting,
-                "\(count) replicas need as many servers, and the cluster has \(servers)")
+                "replication factor \(count) exceeds the number of servers (\(servers))")
         }
         guard count <= usable else {
             throw Fault(
                 .invalidSetting,
-                "\(count) replicas need as many servers, and \(usable) of the cluster's \(servers) "
-                    + "take new ones: the others are drained or in maintenance"
+                "replication factor \(count) exceeds the number of available servers (\(usable) "
+                    + "of \(servers)): the others are drained or in maintenance"
             )
         }
     }

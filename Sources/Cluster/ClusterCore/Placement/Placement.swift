@@ -106,7 +106,7 @@ public struct Placement: Sendable, Equatable {
     /// Returns the next placement, in which remaining replicas keep their assignment numbers.
     func changed(to wanted: ReplicaSet) throws(Fault) -> Placement {
         let (next, isOver) = assignment.addingReportingOverflow(1)
-        guard !isOver else { throw Fault(.internalError, "all assignment numbers are used up") }
+        guard !isOver else { throw Fault(.internalError, "assignment numbers are exhausted") }
         var changed = Placement(wanted)
         changed.assignment = next
         changed.settled = settled

@@ -80,7 +80,7 @@ public struct RackSpread {
             "rack \(from.rack) would have \(racks.count { $0 == from.rack }) of the partition's "
                 + "\(wanted.voters.count) replicas and rack \(to.rack) "
                 + "\(racks.count { $0 == to.rack }), so the controller would move one again",
-            hint: "Name a server in rack \(to.rack) in place of one in rack \(from.rack).")
+            hint: "Specify a server in rack \(to.rack) instead of one in rack \(from.rack).")
     }
 
     /// The next move: from the busiest server of the fullest rack to the best one of the emptiest.

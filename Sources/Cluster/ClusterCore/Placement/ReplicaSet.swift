@@ -26,11 +26,11 @@ public struct ReplicaSet: Sendable, Equatable {
         guard !voters.isEmpty, servers.count <= Self.countMax else {
             throw Fault(
                 .invalidArgument,
-                "a partition has 1 to \(Self.countMax) replicas and a voter among them, "
-                    + "not \(voters.count) voters and \(learners.count) learners")
+                "a partition must have 1 to \(Self.countMax) replicas including a voter, not "
+                    + "\(voters.count) voters and \(learners.count) learners")
         }
         guard servers.sorted().isAscending else {
-            throw Fault(.invalidArgument, "a server would get two replicas of one partition")
+            throw Fault(.invalidArgument, "a server cannot have two replicas of the same partition")
         }
     }
 }

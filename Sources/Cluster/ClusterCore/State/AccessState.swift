@@ -88,7 +88,9 @@ public struct AccessState: Sendable, Equatable {
         guard !credentials.isEmpty,
             Set(credentials.map(\.mechanism)).count == credentials.count
         else {
-            throw Fault(.invalidArgument, "a user has one credential for each mechanism")
+            throw Fault(
+                .invalidArgument,
+                "a user must have at least one credential, and at most one per mechanism")
         }
         for credential in credentials { try credential.check() }
     }

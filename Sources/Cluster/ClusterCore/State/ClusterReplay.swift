@@ -61,7 +61,7 @@ public struct ClusterReplay: Sendable {
         guard let event = ClusterEvent(value) else {
             throw Fault(
                 .unsupportedFormat,
-                "the metadata log holds an event that this version does not know")
+                "the metadata log contains an event that this release does not support")
         }
         skip(to: offset)
         next = offset + 1

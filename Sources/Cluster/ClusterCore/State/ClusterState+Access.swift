@@ -16,8 +16,7 @@ extension ClusterState {
         guard canKeepAccess else {
             throw Fault(
                 .invalidArgument,
-                "not all servers of the cluster know access rules yet: start all of them with the "
-                    + "same release")
+                "not all servers support access rules yet: upgrade all of them to the same release")
         }
         var changed = access
         switch change {
@@ -48,8 +47,8 @@ extension AccessState {
         guard merged.count <= Self.rulesMax else {
             throw Fault(
                 .invalidArgument,
-                "a cluster has at most \(Self.rulesMax) access rules: replace those for single names "
-                    + "by rules for prefixes")
+                "a cluster can have at most \(Self.rulesMax) access rules: replace literal rules "
+                    + "with prefixed rules")
         }
         rules = merged
     }
@@ -70,7 +69,7 @@ extension AccessState {
         let place = position(ofUser: name)
         if user(name) == nil {
             guard users.count < Self.usersMax else {
-                throw Fault(.invalidArgument, "a cluster has at most \(Self.usersMax) users")
+                throw Fault(.invalidArgument, "a cluster can have at most \(Self.usersMax) users")
             }
             users.insert(User(name: name, credentials: []), at: place)
         }
@@ -91,7 +90,7 @@ extension AccessState {
         else {
             throw Fault(
                 .userNotFound,
-                "there is no user \(TopicName.quoted(name))"
+                "unknown user \(TopicName.quoted(name))"
                     + (mechanism.map { " with \($0.name)" } ?? ""))
         }
         let place = position(ofUser: name)
@@ -105,15 +104,15 @@ extension AccessState {
         else {
             throw Fault(
                 .invalidArgument,
-                "a refused key has a fingerprint of \(RefusedKey.fingerprintSize) bytes and a note "
-                    + "of at most \(RefusedKey.noteSizeMax)")
+                "a refused key must have a fingerprint of \(RefusedKey.fingerprintSize) bytes "
+                    + "and a note of at most \(RefusedKey.noteSizeMax) bytes")
         }
         guard !isRefused(key.fingerprint) else { return }
         guard refusedKeys.count < Self.refusedKeysMax else {
             throw Fault(
                 .invalidArgument,
-                "a cluster refuses at most \(Self.refusedKeysMax) keys: accept those again whose "
-                    + "certificates have expired")
+                "a cluster can refuse at most \(Self.refusedKeysMax) keys: accept keys whose "
+                    + "certificates have expired to free entries")
         }
         refusedKeys.insert(key, at: position(ofKey: key.fingerprint))
     }
@@ -138,8 +137,8 @@ extension AccessState {
         guard quotas.count <= Self.quotasMax else {
             throw Fault(
                 .invalidArgument,
-                "a cluster has at most \(Self.quotasMax) quotas: give those that are alike to "
-                    + "everybody")
+                "a cluster can have at most \(Self.quotasMax) quotas: replace identical quotas "
+                    + "with a default quota")
         }
     }
 }

@@ -16,7 +16,7 @@ extension ClusterState {
         let left = servers.filter { !lost.contains($0.number) }
         guard left.count < servers.count else { return }
         guard !left.isEmpty else {
-            throw Fault(.invalidArgument, "no server of the cluster would be left")
+            throw Fault(.invalidArgument, "no server would remain in the cluster")
         }
         var changed = topics
         for topic in changed.indices {
@@ -25,7 +25,7 @@ extension ClusterState {
                 guard let placement else {
                     throw Fault(
                         .invalidArgument,
-                        "\(changed[topic].name)-\(number) has replicas on lost servers alone")
+                        "all replicas of \(changed[topic].name)-\(number) are on lost servers")
                 }
                 changed[topic].placements[number] = placement
             }

@@ -55,7 +55,8 @@ extension ClusterState {
         if let clusterID {
             guard clusterID == store, let server = servers.first(where: { $0.store == store })
             else {
-                throw Fault(.invalidArgument, "the cluster \(clusterID.text) was founded already")
+                throw Fault(
+                    .invalidArgument, "cluster \(clusterID.text) has already been bootstrapped")
             }
             return .server(server.number)
         }
@@ -69,7 +70,9 @@ extension ClusterState {
         _ store: StoreID, _ name: String, _ silent: UInt32?
     ) throws(Fault) -> ClusterOutcome {
         guard clusterID != nil else {
-            throw Fault(.invalidArgument, "no cluster was founded yet that could admit a server")
+            throw Fault(
+                .invalidArgument, "cannot admit a server: the cluster has not been bootstrapped yet"
+            )
         }
         // A new server that crashed before it knew its number asks again.
         if let known = servers.first(where: { $0.store == store }), known.name == name {
@@ -80,14 +83,14 @@ extension ClusterState {
         guard holder == nil || holder == silent else {
             throw Fault(
                 .invalidArgument,
-                "server \(holder ?? 0) has the name \(TopicName.quoted(name)) already")
+                "server \(holder ?? 0) already has the name \(TopicName.quoted(name))")
         }
         if let place = servers.firstIndex(where: { $0.store == store }) {
             servers[place].name = name
             return .server(servers[place].number)
         }
         guard servers.count < Self.serversMax, lastServer < Self.serverNumberMax else {
-            throw Fault(.overloaded, "a cluster has at most \(Self.serversMax) servers")
+            throw Fault(.overloaded, "a cluster can have at most \(Self.serversMax) servers")
         }
         let number = lastServer + 1
         if let holder {
@@ -125,8 +128,8 @@ extension ClusterState {
                 guard isNeeded else { continue }
                 throw Fault(
                     .invalidArgument,
-                    "server \(server) has the name already, is silent, and may have the only copy "
-                        + "of records in \(topic.name)-\(number)")
+                    "server \(server) already has this name, is unreachable, and may have the "
+                        + "only copy of records in \(topic.name)-\(number)")
             }
         }
     }
@@ -149,15 +152,16 @@ extension ClusterState {
             guard isSame || start.incarnation > last.incarnation else {
                 throw Fault(
                     .dataDirectoryUnusable,
-                    "the data directory of server \(number) is an old copy: this is its start "
-                        + "\(start.incarnation), and start \(last.incarnation) was before")
+                    "the data directory of server \(number) is an old copy: its start count is "
+                        + "\(start.incarnation), but the cluster has already recorded "
+                        + "\(last.incarnation)")
             }
         }
         guard start.featureLevel >= featureLevel else {
             throw Fault(
                 .unsupportedFormat,
-                "server \(number) knows feature level \(start.featureLevel), "
-                    + "and the cluster uses \(featureLevel)")
+                "server \(number) supports feature level \(start.featureLevel), but the cluster "
+                    + "uses \(featureLevel)")
         }
         servers[place].start = start
     }
@@ -172,7 +176,8 @@ extension ClusterState {
         case .draining:
             guard servers.contains(where: { $0.number != number && $0.mode != .draining }) else {
                 throw Fault(
-                    .invalidArgument, "no other server could take the replicas of server \(number)")
+                    .invalidArgument,
+                    "no other server can take over the replicas of server \(number)")
             }
         }
         servers[place].mode = mode
@@ -188,8 +193,9 @@ extension ClusterState {
                 else { continue }
                 throw Fault(
                     .invalidArgument,
-                    "\(topic.name)-\(number) would have no majority of its replicas: \(voters.count) "
-                        + "of them vote, on the servers \(voters.sorted().map(String.init).joined(separator: ", "))"
+                    "\(topic.name)-\(number) would lose its majority: it has \(voters.count) "
+                        + "voters, on servers "
+                        + "\(voters.sorted().map(String.init).joined(separator: ", "))"
                 )
             }
         }
@@ -206,11 +212,11 @@ extension ClusterState {
                 "server \(number) still has \(count == 1 ? "a replica" : "\(count) replicas")")
         }
         guard servers.count > 1 else {
-            throw Fault(.invalidArgument, "server \(number) is the only one of the cluster")
+            throw Fault(.invalidArgument, "server \(number) is the only server in the cluster")
         }
         // Otherwise it could still get a replica, or a vote on the metadata log.
         guard servers[place].mode == .draining else {
-            throw Fault(.invalidArgument, "server \(number) was not drained")
+            throw Fault(.invalidArgument, "server \(number) has not been drained")
         }
         servers.remove(at: place)
         confirm(by: number) { _ in true }
@@ -220,9 +226,11 @@ extension ClusterState {
         _ number: UInt32, count: UInt32
     ) throws(Fault) -> ClusterOutcome {
         let place = try place(ofServer: number)
-        guard count > 0 else { throw Fault(.invalidArgument, "a block has 1 producer id or more") }
+        guard count > 0 else {
+            throw Fault(.invalidArgument, "a producer id block must not be empty")
+        }
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(Int64(count))
-        guard !isOver else { throw Fault(.internalError, "all producer ids are given out") }
+        guard !isOver else { throw Fault(.internalError, "producer ids are exhausted") }
         let ids = producerIDsEnd..<end
         servers[place].producerIDs = ids
         producerIDsEnd = end
@@ -249,11 +257,11 @@ extension ClusterState {
         guard level >= featureLevel else {
             throw Fault(
                 .invalidArgument,
-                "the feature level is \(featureLevel) already and never goes back to \(level)")
+                "the feature level is already \(featureLevel) and cannot be lowered to \(level)")
         }
         if let server = servers.first(where: { ($0.start?.featureLevel ?? 0) < level }) {
             throw Fault(
-                .invalidArgument, "server \(server.number) does not know feature level \(level)")
+                .invalidArgument, "server \(server.number) does not support feature level \(level)")
         }
         featureLevel = level
     }

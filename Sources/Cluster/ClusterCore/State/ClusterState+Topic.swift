@@ -68,7 +68,7 @@ extension ClusterState {
             guard (1...partitionCountMax).contains(partitionCount) else {
                 throw Fault(
                     .invalidPartitionCount,
-                    "a topic has 1 to \(partitionCountMax) partitions, not \(partitionCount)")
+                    "a topic must have 1 to \(partitionCountMax) partitions, not \(partitionCount)")
             }
         }
 
@@ -76,7 +76,7 @@ extension ClusterState {
             guard overrides.count <= overridesMax else {
                 throw Fault(
                     .invalidArgument,
-                    "a topic has at most \(overridesMax) settings, not \(overrides.count)")
+                    "a topic can have at most \(overridesMax) settings, not \(overrides.count)")
             }
         }
     }

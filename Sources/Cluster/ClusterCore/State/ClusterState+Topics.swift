@@ -79,10 +79,10 @@ extension ClusterState {
         try TopicName.check(name)
         // Tools that create a missing topic expect this error before any other.
         guard self.topic(name) == nil else {
-            throw Fault(.topicExists, "there is a topic \(name) already")
+            throw Fault(.topicExists, "topic \(name) already exists")
         }
         guard !topics.contains(where: { $0.id == id }), !deletions.contains(where: { $0.id == id })
-        else { throw Fault(.invalidArgument, "the id \(id.text) is that of another topic") }
+        else { throw Fault(.invalidArgument, "topic id \(id.text) is already in use") }
         try Topic.check(partitionCount: partitions.count)
         try Topic.check(settings)
         try check(partitions)
@@ -102,8 +102,10 @@ extension ClusterState {
         guard first <= before, count > before else {
             throw Fault(
                 .invalidPartitionCount,
-                "\(topics[place].name) has \(before) partitions, and "
-                    + (count > before ? "number \(first) is not the next" : "\(count) is not more"))
+                "\(topics[place].name) has \(before) partitions; "
+                    + (count > before
+                        ? "new partitions cannot start at \(first)"
+                        : "the new count must be higher, not \(count)"))
         }
         try Topic.check(partitionCount: count)
         try check(partitions)
@@ -131,8 +133,8 @@ extension ClusterState {
         guard placement.assignment == assignment else {
             throw Fault(
                 .invalidArgument,
-                "\(topic.name)-\(partition) has the assignment \(placement.assignment), "
-                    + "not \(assignment): it was changed meanwhile")
+                "\(topic.name)-\(partition) was reassigned concurrently: its assignment is "
+                    + "\(placement.assignment), not \(assignment)")
         }
         try change(&placement)
         topics[place].placements[Int(partition)] = placement
@@ -140,7 +142,7 @@ extension ClusterState {
 
     private func place(of id: TopicID) throws(Fault) -> Int {
         guard let place = topics.firstIndex(where: { $0.id == id }) else {
-            throw Fault(.topicNotFound, "there is no topic with the id \(id.text)")
+            throw Fault(.topicNotFound, "topic id \(id.text) does not exist")
         }
         return place
     }

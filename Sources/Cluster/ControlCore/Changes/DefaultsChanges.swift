@@ -33,7 +33,7 @@ package final class DefaultsChanges {
         guard context.settings.layout.hasPeers else {
             throw Fault(
                 .invalidSetting, "a standalone server takes its topic defaults from its settings",
-                hint: "Change topics.default.* there, and restart the server.")
+                hint: "Change topics.default.* in its configuration, and restart the server.")
         }
         let changes = TopicSettingDefinition.normalized(changes)
         try gate.check(changes)

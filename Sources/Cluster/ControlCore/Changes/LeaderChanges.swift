@@ -38,7 +38,7 @@ package final class LeaderChanges {
             return completion(.success(false))
         }
         guard let leader = view.leader(of: group)?.server else {
-            throw Fault(.notLeader, "\(name)-\(number) has no leader at the moment")
+            throw Fault(.notLeader, "\(name)-\(number) currently has no leader")
         }
         guard leader != preferred else { return completion(.success(false)) }
         guard view.isConnected(preferred) else {

@@ -34,8 +34,8 @@ package final class PartitionMoves {
             guard mayResize || targets.count == present.servers.count else {
                 throw Fault(
                     .invalidArgument,
-                    "\(name)-\(number) has \(present.servers.count) replicas, "
-                        + "and \(targets.count) servers are named")
+                    "\(name)-\(number) has \(present.servers.count) replicas, but "
+                        + "\(targets.count) servers were specified")
             }
             for server in targets where !present.servers.contains(server) {
                 try TopicChecks(context).checkTakesReplicas(server, mayBeSilent: false)
@@ -79,11 +79,12 @@ package final class PartitionMoves {
         guard !TopicName.isInternal(topic.name) else {
             throw Fault(
                 .invalidArgument,
-                "\(topic.name) is the server's own topic, whose number of replicas the cluster chooses"
+                "\(topic.name) is an internal topic: its replication factor is managed by the "
+                    + "cluster"
             )
         }
         try gate.require(
-            ClusterState.settingsLevel, for: "another number of replicas for one partition",
+            ClusterState.settingsLevel, for: "changing the replication factor of one partition",
             else: .invalidArgument)
         try TopicChecks.check(topic.overrides, voterCount: wanted.voters.count)
         try gate.mark(ClusterState.settingsLevel)

@@ -22,8 +22,8 @@ package final class ServerChanges {
         try context.settings.layout.requireCluster()
         guard context.state.featureLevel >= ClusterState.movingLevel else {
             throw Fault(
-                .invalidArgument, "not all servers of the cluster can move replicas yet",
-                hint: "Start all of them with the same release.")
+                .invalidArgument, "not all servers support partition reassignment yet",
+                hint: "Upgrade all servers to the same release.")
         }
     }
 
@@ -61,8 +61,8 @@ package final class ServerChanges {
             // Without its vote nothing could be changed any more, if it was the only one.
             guard !context.view.controllers.contains(number) else {
                 throw Fault(
-                    .invalidArgument, "server \(number) still votes on changes of the cluster",
-                    hint: "Drain it first. It loses its vote within seconds.")
+                    .invalidArgument, "server \(number) is still a voter in the metadata quorum",
+                    hint: "Drain it first. It leaves the quorum within seconds.")
             }
             return [.server(.remove(number))]
         }
@@ -101,7 +101,7 @@ package final class ServerChanges {
         }
         let late = Fault(
             .deadlineExceeded,
-            "server \(number) is being drained, and still has replicas or a vote",
+            "server \(number) is draining, but still has replicas or is a metadata voter",
             hint: "Try again later; cordwood cluster status shows what is left.")
         let drained = step(of: completion) { [context] in
             context.wait(atMost: Self.drainPatience) {
@@ -120,8 +120,8 @@ package final class ServerChanges {
             let room = PlacementPlan.movesMax - state.movingCount
             guard room > 0 else {
                 throw Fault(
-                    .overloaded, "\(state.movingCount) partitions are moving already",
-                    hint: "Try again when they have arrived.")
+                    .overloaded, "\(state.movingCount) partitions are already being reassigned",
+                    hint: "Try again when the reassignments have completed.")
             }
             // Each move concerns one partition.
             let first = Array(moves.prefix(room))
@@ -147,7 +147,7 @@ package final class ServerChanges {
         guard !voters.contains(number) || 2 * voters.count(where: away.contains) < voters.count
         else {
             throw Fault(
-                .invalidArgument, "without server \(number) the cluster could not be changed")
+                .invalidArgument, "the metadata log would lose its quorum without server \(number)")
         }
         // Until a move is over, its group may have fewer members than the state says.
         let isMoving = state.topics.lazy.flatMap(\.placements).contains { placement in
@@ -156,7 +156,7 @@ package final class ServerChanges {
         guard !isMoving || silent.contains(number) else {
             throw Fault(
                 .invalidArgument, "replicas are moving to or from server \(number)",
-                hint: "Try again when they have arrived.")
+                hint: "Try again when the reassignments have completed.")
         }
     }
 
@@ -173,7 +173,7 @@ package final class ServerChanges {
             guard count > left else { continue }
             throw Fault(
                 .invalidArgument,
-                "\(topic.name) is to have \(count) replicas, and \(left) servers would be left",
+                "\(topic.name) requires \(count) replicas, but only \(left) servers would remain",
                 hint: "Add a server, or set replicas of the topic to auto or to a smaller number.")
         }
     }

@@ -66,7 +66,7 @@ package final class ThrottleChanges {
         acting = rate
         context.command(.setCopyRate(bytesPerSecond: rate))
         context.log(
-            .notice, "the limit for copies has changed",
+            .notice, "replication throttle changed",
             ["bytes_per_second": "\(rate)", "source": throttle == nil ? "settings" : "throttle"])
     }
 }

@@ -116,7 +116,7 @@ package final class TopicChanges {
             guard count > before else {
                 throw Fault(
                     .invalidPartitionCount,
-                    "\(name) has \(before) partitions, and \(count) is not more")
+                    "\(name) has \(before) partitions; the new count must be higher, not \(count)")
             }
             let partitions = try place(count - before, after: topic, assignment: assignment)
             topic.place(partitions, from: before)
@@ -137,7 +137,8 @@ package final class TopicChanges {
         guard assignment.count == count else {
             throw Fault(
                 .invalidArgument,
-                "\(assignment.count) lists of replicas are assigned to \(count) new partitions")
+                "\(assignment.count) replica assignments were specified for \(count) new "
+                    + "partitions")
         }
         let partitions = assignment.map(first.wanted.moved)
         try checks.checkAssigned(partitions, of: topic.name, count: first.wanted.servers.count)
@@ -216,7 +217,7 @@ package final class TopicChanges {
         let decide: Proposals.Decision = { [self] state throws(Fault) in
             let topic = try changeable(name)
             if let id, topic.id != id {
-                throw Fault(.topicNotFound, "there is no topic \(name) with the id \(id.text)")
+                throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
             }
             guard state.featureLevel >= ClusterState.epochLevel else {
                 if !context.settings.layout.hasPeers { countDeletion() }
@@ -243,7 +244,7 @@ package final class TopicChanges {
         } catch {
             context.log(
                 .warning,
-                "cannot count a topic's deletion; restart its Kafka clients if it is created again",
+                "cannot record a topic deletion; restart its Kafka clients if the topic is recreated",
                 ["error": "\(error)"])
         }
     }
@@ -279,7 +280,7 @@ package final class TopicChanges {
         let topic = try context.view.topic(name, hasPeers: context.settings.layout.hasPeers)
         guard mayBeInternal || !TopicName.isInternal(name) else {
             throw Fault(
-                .invalidTopicName, "\(name) is the server's own topic, which only it changes")
+                .invalidTopicName, "\(name) is an internal topic and cannot be modified")
         }
         return topic
     }

@@ -22,11 +22,12 @@ struct TopicChecks {
             guard added > 0, added > most - load.replicaCount else { continue }
             throw Fault(
                 .invalidPartitionCount,
-                "\(name) would add \(added) replicas to server \(load.number), which has room for at most "
-                    + "\(max(0, most - load.replicaCount)) more; its limit of open files allows \(most) in all",
+                "\(name) would add \(added) replicas to server \(load.number), which has room "
+                    + "for at most \(max(0, most - load.replicaCount)) more; its open file limit "
+                    + "allows \(most) in total",
                 hint:
-                    "Raise its limit of open files (ulimit -n, or LimitNOFILE= in a systemd unit) and "
-                    + "restart it.")
+                    "Raise its open file limit (ulimit -n, or LimitNOFILE= in a systemd unit) "
+                    + "and restart it.")
         }
     }
 
@@ -38,7 +39,7 @@ struct TopicChecks {
         guard load.mode == .open, mayBeSilent || !load.isSilent else {
             throw Fault(
                 .invalidArgument,
-                "server \(number) takes no new replicas: it is "
+                "server \(number) does not accept new replicas: it is "
                     + (load.mode == .open ? "not connected" : "drained or in maintenance"))
         }
     }
@@ -73,7 +74,8 @@ struct TopicChecks {
                 .invalidSetting,
                 "max.message.bytes cannot be \(bytes): limits.record of this server is \(limit)",
                 hint:
-                    "Raise limits.record in the server's settings and restart it, or ask for less.")
+                    "Raise limits.record in the server's settings and restart it, or use a "
+                    + "smaller value.")
         }
     }
 
@@ -94,7 +96,7 @@ struct TopicChecks {
         guard count <= servers else {
             throw Fault(
                 .invalidSetting,
-                "\(count) replicas need as many servers, and the cluster has \(servers)")
+                "replication factor \(count) exceeds the number of servers (\(servers))")
         }
         try Self.check(topic.overrides, voterCount: count)
     }
@@ -132,7 +134,7 @@ extension ClusterState {
     /// Tools that create a topic if it is missing rely on this error taking precedence over any other.
     package func checkIsNew(_ name: String) throws(Fault) {
         guard topic(name)?.name.utf8.elementsEqual(name.utf8) == true else { return }
-        throw Fault(.topicExists, "there is a topic \(name) already")
+        throw Fault(.topicExists, "topic \(name) already exists")
     }
 }
 
@@ -155,10 +157,10 @@ extension ClusterView {
             return error
         }
         guard hasPeers, !hasJoined else {
-            return Fault(.topicNotFound, "there is no topic \(name)")
+            return Fault(.topicNotFound, "topic \(name) does not exist")
         }
         return Fault(
             .unreachable,
-            "the server has not heard yet whether there is a topic \(name) in its cluster")
+            "cannot look up topic \(name): the server's cluster metadata is not up to date yet")
     }
 }

@@ -37,7 +37,7 @@ struct Admission {
     private func admit(_ call: AdmitCall, then completion: @escaping Completion<Void>) {
         let admitted = step(of: completion) { (outcomes: [ClusterOutcome]) throws(Fault) in
             guard case .server(let number)? = outcomes.first else {
-                throw Fault(.internalError, "an admission without a number")
+                throw Fault(.internalError, "the admission assigned no server number")
             }
             let recorded = step(of: completion) { (_: [ClusterOutcome]) in
                 context.log(
@@ -51,8 +51,8 @@ struct Admission {
             guard call.start.featureLevel >= state.featureLevel else {
                 throw Fault(
                     .unsupportedFormat,
-                    "\(TopicName.quoted(call.name)) knows feature level \(call.start.featureLevel), "
-                        + "and the cluster uses \(state.featureLevel)")
+                    "\(TopicName.quoted(call.name)) supports feature level "
+                        + "\(call.start.featureLevel), but the cluster uses \(state.featureLevel)")
             }
             let isKnown = state.servers.contains { $0.store == call.store }
             let holder = isKnown ? nil : state.namesake(of: call.store, named: call.name)
@@ -68,14 +68,16 @@ struct Admission {
     static func checkTakeover(_ event: ClusterEvent, in context: ControlContext) throws(Fault) {
         guard case .server(.admit(_, let name, let silent?)) = event else { return }
         let view = context.view
-        let holder = "server \(silent) has the name \(TopicName.quoted(name)) already"
+        let holder = "server \(silent) already has the name \(TopicName.quoted(name))"
         guard let silence = view.silence(of: silent, at: context.now.milliseconds),
             !view.isRelayed(silent)
         else { throw Fault(.invalidArgument, "\(holder), and is connected") }
         guard silence >= takeoverSilence else {
             // The new server asks again.
             throw Fault(
-                .joinFailed, "\(holder), and must be silent for \(takeoverSilence / 1000) s")
+                .joinFailed,
+                "\(holder), and must be unreachable for \(takeoverSilence / 1000) s before "
+                    + "it can be replaced")
         }
         try view.state.checkReplaceable(silent, without: view.silent)
     }

@@ -124,7 +124,7 @@ package final class ClusterEntry {
                 return finishing(completion)(result)
             }
             context.log(
-                .warning, "this server keeps its earlier name in the cluster",
+                .warning, "this server keeps its previous name in the cluster",
                 ["name": known.name, "reason": fault.message])
             completion(.success(()))
         }

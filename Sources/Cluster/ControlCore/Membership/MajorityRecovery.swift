@@ -58,7 +58,7 @@ package final class MajorityRecovery {
         let lost = named.union(peers.lost.intersection(context.view.others))
         let resumable: Completion<ClusterLosses> = { result in
             let hint =
-                "Repeat the command with the numbers of the servers; it goes on where it stopped."
+                "Repeat the command with the server numbers; it resumes where it stopped."
             completion(result.mapError { Fault($0.code, $0.message, hint: $0.hint ?? hint) })
         }
         let surveyed = step(of: resumable) { (remains: Remains) in
@@ -69,7 +69,7 @@ package final class MajorityRecovery {
             without: lost, isFinal: false,
             then: step(of: completion) { [self] _ throws(Fault) in
                 context.log(
-                    .warning, "gives up servers that are lost for good",
+                    .warning, "removing permanently lost servers",
                     ["servers": "\(lost.sorted())"])
                 try remains(without: lost, isFinal: true, then: surveyed)
             })
@@ -114,7 +114,7 @@ package final class MajorityRecovery {
                 guard unopened > 0 else { return completion(.success(())) }
                 throw Fault(
                     .storageFailed,
-                    "\(unopened) new replicas cannot be opened; the servers' logs say why")
+                    "\(unopened) new replicas cannot be opened; check the server logs")
             }
             restore(groups, remains, then: restored)
         }
@@ -168,8 +168,8 @@ package final class MajorityRecovery {
         let view = context.view
         guard !view.controllers.isEmpty, !metadata.lacksEvents else {
             throw Fault(
-                .unreachable, "server \(view.own) has not received the cluster's state yet",
-                hint: "Ask another server.")
+                .unreachable, "server \(view.own) has not received the cluster metadata yet",
+                hint: "Try another server.")
         }
         let silent = remaining(without: lost).filter { !view.isConnected($0) }.map { number in
             "server \(number)" + (view.state.server(number).map { " (\($0.name))" } ?? "")
@@ -177,7 +177,7 @@ package final class MajorityRecovery {
         guard silent.isEmpty else {
             throw Fault(
                 .invalidArgument, "\(silent.joined(separator: ", ")) is down as well",
-                hint: "Start it, or name it too if it is lost for good.")
+                hint: "Start it, or include it in the command if it is permanently lost.")
         }
         var remains: Remains = [:]
         let call = RemainsCall(lost: lost, isFinal: isFinal)
@@ -238,7 +238,8 @@ package final class MajorityRecovery {
             guard context.now.milliseconds < deadline else {
                 throw Fault(
                     .storageFailed,
-                    "server \(context.own) cannot store the restoration of \(waiting.count) groups")
+                    "server \(context.own) cannot persist the recovery of \(waiting.count) Raft "
+                        + "groups")
             }
             context.wait(atMost: 20) {
                 false
@@ -270,7 +271,7 @@ package final class MajorityRecovery {
         }
         forEach(orders.sorted { $0.key < $1.key }[...], then: completion) { [context] entry, done in
             context.log(
-                .warning, "restores groups that have lost their majority",
+                .warning, "recovering Raft groups that have lost their majority",
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
             context.call(entry.key, RestoreCall(orders: entry.value), then: finishing(done))
         }

@@ -45,8 +45,9 @@ final class PeerDirectory {
         guard !isOwn || isOther || membership?.cluster ?? cluster != cluster else { return }
         throw Fault(
             .dataLoss,
-            "store.id or cluster.id in \(context.directory.path) was damaged or missing: by the metadata "
-                + "log, this is not server \(identity.server) of its cluster")
+            "store.id or cluster.id in \(context.directory.path) was damaged or missing: "
+                + "according to the metadata log, this is not server \(identity.server) of its "
+                + "cluster")
     }
 
     /// Whether a removed server is still connected.

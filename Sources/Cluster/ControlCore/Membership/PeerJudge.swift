@@ -153,7 +153,7 @@ package struct PeerJudge: Sendable {
         // A server without a number may only ask for admission.
         guard number != 0 else { return nil }
         guard number != own, members[number].map({ $0.store == other.store }) ?? true else {
-            return Refusal(reason: "server \(number) has another store")
+            return Refusal(reason: "server \(number) is registered with a different data directory")
         }
         // The process of the recorded start still runs, so any later start is one of a copy.
         if isRecorded(other) { return nil }
@@ -164,7 +164,8 @@ package struct PeerJudge: Sendable {
         if let known = seen[number]?.start, other.start != known,
             other.start.incarnation <= known.incarnation
         {
-            return Refusal(reason: "server \(number) runs on a copy of its data directory as well")
+            return Refusal(
+                reason: "server \(number) is also running on a copy of its data directory")
         }
         return nil
     }
@@ -176,7 +177,8 @@ package struct PeerJudge: Sendable {
         guard number != 0, !hasAnotherName(other) else { return nil }
         if lost.contains(number) {
             return Refusal(
-                reason: "server \(number) was given up as lost, and the cluster goes on without it",
+                reason:
+                    "server \(number) was declared lost, and the cluster was recovered without it",
                 isFinal: true)
         }
         // A higher number is that of a new member, of which this server has not heard yet.
@@ -185,8 +187,8 @@ package struct PeerJudge: Sendable {
         }
         if isOldCopy(other) {
             return Refusal(
-                reason: "server \(number) runs on an old copy of its data directory, which lacks "
-                    + "what the server did after a later start",
+                reason: "server \(number) is running on an old copy of its data directory, which "
+                    + "lacks the changes of a later run",
                 isFinal: true)
         }
         guard let refusal = copy(other)?.refusal, refusal.isFinal, !isRecorded(other) else {

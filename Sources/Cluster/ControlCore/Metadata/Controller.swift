@@ -92,7 +92,7 @@ final class Controller {
             isKeepingUp = false
             // The next round tries again, and the loss of a controller is named elsewhere.
             guard case .failure(let fault) = result else { return compact() }
-            context.log(.debug, "the upkeep of the cluster waits", ["reason": "\(fault)"])
+            context.log(.debug, "cluster housekeeping postponed", ["reason": "\(fault)"])
         }
     }
 

@@ -82,11 +82,11 @@ final class MetadataLog {
         let (events, failure) = apply(snapshot)
         if let failure, readFailure == nil {
             context.log(
-                .error, "changes of the cluster cannot be read; trying again each second",
+                .error, "cannot read the metadata log; retrying every second",
                 ["error": "\(failure)"])
             context.command(.check(.metadata))
         } else if failure == nil, readFailure != nil {
-            context.log(.notice, "following the cluster's changes again")
+            context.log(.notice, "resumed reading the metadata log")
         }
         readFailure = failure
         return events
@@ -97,7 +97,7 @@ final class MetadataLog {
         _ end: Offset, within milliseconds: Int64, then completion: @escaping Completion<Void>
     ) {
         let fault = Fault(
-            .deadlineExceeded, "server \(context.own) is behind the cluster's changes")
+            .deadlineExceeded, "the cluster metadata on server \(context.own) is out of date")
         context.wait(atMost: milliseconds) {
             self.next >= end && !self.lacksEvents
         } then: {

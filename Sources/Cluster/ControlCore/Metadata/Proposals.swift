@@ -44,7 +44,7 @@ package final class Proposals {
     /// The size of the events of one proposal up to which they share a batch, in bytes.
     private static let batchSizeMax = 1 << 20
     package static let noController: Fault = Fault(
-        .notLeader, "the cluster has no controller at the moment")
+        .notLeader, "the cluster currently has no controller")
 
     private let context: ControlContext
     private let metadata: MetadataLog
@@ -116,7 +116,7 @@ package final class Proposals {
         guard !isBusy, let proposal = queue.popFirst() else { return false }
         guard context.now.milliseconds <= proposal.deadline + Self.queueTime else {
             let fault = Fault(
-                .deadlineExceeded, "the change has waited too long behind earlier ones")
+                .deadlineExceeded, "the change timed out waiting for earlier changes")
             proposal.completion(.failure(fault))
             return true
         }
@@ -232,7 +232,7 @@ package final class Proposals {
                 }
                 return Fault(
                     .notLeader,
-                    "server \(controller), the controller, commits no changes: \(fault.message)")
+                    "the controller, server \(controller), cannot commit changes: \(fault.message)")
             }
         }
         let applied = step(of: completion) { (response: ChangeCall.Response) in

@@ -35,7 +35,7 @@ final class FeatureGate {
             hasReportedFailure = true
             context.log(
                 .error,
-                "the feature level cannot be recorded in store.id; trying again each second",
+                "cannot record the feature level in store.id; retrying every second",
                 ["error": "\(error)"])
         }
     }

@@ -29,7 +29,7 @@ package enum StoreLayout: Sendable {
             return after == before ? nil : .topicConfigured(id: id, settings: after)
         case .server(.takeProducerIDs(_, let count)):
             let (end, isOver) = state.producerIDsEnd.addingReportingOverflow(Int64(count))
-            guard !isOver else { throw Fault(.internalError, "all producer ids are given out") }
+            guard !isOver else { throw Fault(.internalError, "producer ids are exhausted") }
             return .producerIDsReserved(upTo: end)
         default: return event
         }
@@ -49,7 +49,7 @@ package enum StoreLayout: Sendable {
     func requireCluster() throws(Fault) {
         guard self == .standalone else { return }
         throw Fault(
-            .invalidArgument, "this server has no cluster",
-            hint: "Set listen.peers.address to found one.")
+            .invalidArgument, "this server is not part of a cluster",
+            hint: "Set listen.peers.address to bootstrap a cluster.")
     }
 }

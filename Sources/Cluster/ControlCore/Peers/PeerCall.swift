@@ -139,7 +139,8 @@ struct PeerHandlers {
         then completion: @escaping Completion<[UInt8]>
     ) {
         guard let handler = handlers[kind] else {
-            let fault = Fault(.invalidArgument, "this release does not know calls of kind \(kind)")
+            let fault = Fault(
+                .invalidArgument, "this release does not support peer requests of kind \(kind)")
             return completion(.failure(fault))
         }
         handler(payload, caller, completion)

@@ -49,14 +49,14 @@ final class ReplicaReconciler {
     func start() throws(Fault) {
         let folders = try context.directory.partitions()
         for name in folders.strays {
-            context.log(.warning, "a stray file in the data directory", ["name": name])
+            context.log(.warning, "unexpected file in the data directory", ["name": name])
         }
         strays = folders.known.sorted { $0.name < $1.name }
         _ = noteDefaults()
         reconcile(context.state.topics, areNew: false)
         for folder in strays where entries[folder.topic] == nil {
             context.log(
-                .warning, "a partition of no topic is left alone",
+                .warning, "ignoring a partition directory that belongs to no topic",
                 ["folder": context.directory.path(of: folder)])
         }
     }
@@ -110,7 +110,7 @@ final class ReplicaReconciler {
             }
             release(
                 entry.folders.compactMap(\.self),
-                because: Fault(.topicNotFound, "the topic \(topic.name) was deleted"))
+                because: Fault(.topicNotFound, "topic \(topic.name) was deleted"))
             let terms = groups.compactMap { context.view.leader(of: $0)?.term }
             if let term = terms.max() { context.deletedTerms.noteDeletion(inTerm: term) }
             context.publish(.forget(groups))

@@ -72,7 +72,7 @@ struct StopCheck {
             return nil
         }
         // Only a leader knows which replicas are in sync.
-        guard leaders[group] != nil else { return "has no leader that answers" }
+        guard leaders[group] != nil else { return "has no reachable leader" }
         let others = voters.subtracting([view.own]).sorted()
         let absences = others.compactMap { absence(of: $0, isInSync: inSync.contains($0)) }
         guard 2 * (others.count - absences.count) <= voters.count else { return nil }
@@ -83,7 +83,7 @@ struct StopCheck {
     private func absence(of server: UInt32, isInSync: Bool) -> String? {
         let reason: String? =
             switch phases[server] {
-            case nil: isRunning(server) ? "does not answer" : "is down"
+            case nil: isRunning(server) ? "is not responding" : "is down"
             case .checking, .leaving: "is stopping"
             case .serving, .waiting: isInSync ? nil : "is not in sync"
             }

@@ -36,7 +36,7 @@ package final class StopGate {
     private let context: ControlContext
     private var phase = StopPhase.serving
     private var outcome: Outcome?
-    private var obstacle = "the other servers have not answered yet"
+    private var obstacle = "the other servers have not responded yet"
     private var logged: (obstacle: String, time: Int64)?
     /// The time of the first of the latest checks that all found no controller.
     private var controllerLoss: Int64?
@@ -123,7 +123,7 @@ package final class StopGate {
             guard now - logged.time >= pause else { return }
         }
         logged = (obstacle, now)
-        context.log(.notice, "the stop waits", ["reason": obstacle])
+        context.log(.notice, "shutdown delayed", ["reason": obstacle])
     }
 
     private func finish(_ result: Outcome) {
@@ -132,14 +132,14 @@ package final class StopGate {
         (phase, outcome) = (.leaving, result)
         guard hasWaited, !context.view.others.isEmpty else { return }
         switch result {
-        case .safe: context.log(.notice, "the stop begins: no majority depends on this server")
-        case .allStopping: context.log(.notice, "the stop begins: no connected server stays")
+        case .safe: context.log(.notice, "shutting down: no majority depends on this server")
+        case .allStopping: context.log(.notice, "shutting down: no connected server remains")
         case .noController:
-            context.log(.warning, "the stop begins: there is no controller", ["risk": obstacle])
+            context.log(.warning, "shutting down: there is no controller", ["risk": obstacle])
         case .timedOut:
-            context.log(.warning, "the stop begins: shutdown.wait is over", ["risk": obstacle])
+            context.log(.warning, "shutting down: shutdown.wait has expired", ["risk": obstacle])
         case .overridden:
-            context.log(.warning, "the stop begins: the wait was interrupted", ["risk": obstacle])
+            context.log(.warning, "shutting down: the wait was interrupted", ["risk": obstacle])
         }
     }
 }

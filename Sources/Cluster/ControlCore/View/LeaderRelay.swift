@@ -90,7 +90,7 @@ final class LeaderRelay {
         guard let heir, outreachedCount >= Self.patience else { return }
         outreachedCount = 0
         context.log(
-            .notice, "transfers the controller role to a server that reaches more of the cluster",
+            .notice, "transferring the controller role to a server with better connectivity",
             ["server": "\(heir)"])
         // A later round tries again.
         context.ask(.transfer(.metadata, to: heir)) { _ in }

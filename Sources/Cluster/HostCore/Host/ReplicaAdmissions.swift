@@ -120,14 +120,14 @@ extension Fault {
             switch error {
             case .unavailable, .notCoordinator, .loading:
                 (.unreachable, "its coordinator is not available")
-            case .concurrent: (.overloaded, "its previous transaction is still ending")
+            case .concurrent: (.overloaded, "its previous transaction is still completing")
             case .fenced:
                 (
                     .invalidProducerEpoch,
                     "a new instance, a timeout or an operator has fenced this producer"
                 )
             case .unknownProducer:
-                (.transactionNotFound, "it is not known, or has another producer id")
+                (.transactionNotFound, "it is unknown, or has a different producer id")
             case .invalidState:
                 (
                     .invalidTransactionState,
@@ -140,11 +140,14 @@ extension Fault {
                 )
             case .tooManyIDs: (.overloaded, "its coordinator has reached kafka.transactions.ids")
             case .tooManyParticipants:
-                (.invalidTransactionState, "a transaction has at most 10000 partitions and groups")
+                (
+                    .invalidTransactionState,
+                    "a transaction can include at most 10000 partitions and groups"
+                )
             case .staleConnection:
                 (
                     .invalidTransactionState,
-                    "EndTxn came on a connection that is older than the transaction"
+                    "EndTxn arrived on a connection that is older than the transaction"
                 )
             }
         self.init(code, "transactional id \(id): \(reason)")

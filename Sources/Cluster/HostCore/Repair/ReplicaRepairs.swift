@@ -102,7 +102,8 @@ package final class ReplicaRepairs {
         case .repaired: endRewrite(of: replica)
         case .unrepairable(let index):
             condemn(
-                replica.group, because: "entry \(index) is damaged, and its copies are compacted")
+                replica.group,
+                because: "entry \(index) is damaged, and the other replicas have compacted it")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             cases[replica.group, default: Case()].isRebuilding = true
             work.append(.mark(replica.group))
@@ -171,7 +172,7 @@ package final class ReplicaRepairs {
             if cases[group]?.damagedSince == nil { cases[group]?.damagedSince = now }
             budgets[group, default: Budgets()].rewrites.spend(at: now)
             if budgets[group]?.rewrites.isSpent(at: now) == true {
-                condemn(group, because: "its files are damaged again and again")
+                condemn(group, because: "its files are damaged repeatedly")
             }
             endRewrite(of: replica)
         }

@@ -44,25 +44,25 @@ extension Fault {
         case .offsetOutOfRange(let offset, let valid):
             self.init(
                 .offsetOutOfRange,
-                "\(name) holds offsets \(valid.lowerBound) to \(valid.upperBound), "
-                    + "not \(offset.rawValue)",
+                "offset \(offset.rawValue) is out of range: \(name) holds offsets "
+                    + "\(valid.lowerBound) to \(valid.upperBound)",
                 validOffsets: valid)
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",
                 hint: damage.offsets.isEmpty
-                    ? nil : "offset \(damage.offsets.upperBound) and those behind can be read",
+                    ? nil : "records from offset \(damage.offsets.upperBound) onward can be read",
                 validOffsets: damage.offsets)
         case .readOnly(let damages):
             let first = damages.first.map { ": \($0)" } ?? ""
-            self.init(.partitionReadOnly, "\(name) takes no records\(first)")
+            self.init(.partitionReadOnly, "\(name) is read-only\(first)")
         case .diskFull(let file):
             self.init(.diskFull, "\(name): \(file)")
         case .failed(let file):
             self.init(
                 .storageFailed, "\(name): \(file)",
                 hint: file.isPassing
-                    ? "Try again in a moment: the server opens the log anew once it can." : nil)
+                    ? "Try again in a moment: the server reopens the log as soon as it can." : nil)
         case .file(let file):
             self.init(Self.code(of: file), "\(name): \(file)")
         case .unsupportedFormat(let path, let version):

@@ -39,7 +39,7 @@ extension LogSnapshot {
                     records += try unsafe RecordBatch.decode(bytes)
                 }
             } catch {
-                throw Fault(.dataLoss, "\(name) holds a damaged record: \(error)")
+                throw Fault(.dataLoss, "\(name) contains a damaged record: \(error)")
             }
             // The first batch may begin before the offset.
             for record in records where record.offset >= offset { try body(record) }

@@ -25,7 +25,7 @@ extension DataDirectory {
     /// Replaces a file, unless another directory has taken this one's path.
     func write(_ lines: [String], to name: String) throws(Fault) {
         guard !isReplaced else {
-            throw Fault(.storageFailed, "\(path) is no longer the directory of this server")
+            throw Fault(.storageFailed, "\(path) is no longer this server's data directory")
         }
         do throws(FileError) {
             try file(name).write(lines)

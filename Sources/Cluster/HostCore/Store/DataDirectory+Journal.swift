@@ -36,8 +36,8 @@ extension DataDirectory {
                 guard membership.map({ isOnlyMember($0, now: now) }) ?? true else {
                     throw Fault(
                         .dataDirectoryUnusable,
-                        "the journal of votes is damaged or missing, and other servers may rely on "
-                            + "a vote: \(error)")
+                        "the vote journal is damaged or missing, and other servers may rely on a "
+                            + "vote: \(error)")
                 }
                 try setJournalAside { setAside(error, $0) }
             }

@@ -52,7 +52,7 @@ package struct DataDirectory: Sendable {
         } catch {
             throw unusable(error)
         }
-        throw Fault(.dataDirectoryLocked, "another server uses \(path)")
+        throw Fault(.dataDirectoryLocked, "\(path) is in use by another server")
     }
 
     static func parent(of path: String) -> String {
@@ -104,7 +104,8 @@ package struct DataDirectory: Sendable {
         guard let level = mark?.featureLevel, level > ClusterState.knownLevel else { return mark }
         throw Fault(
             .unsupportedFormat,
-            "\(path) is at feature level \(level), and this release knows \(ClusterState.knownLevel)",
+            "\(path) is at feature level \(level), but this release supports only "
+                + "\(ClusterState.knownLevel)",
             hint: "Start the newer release. A feature level cannot be lowered.")
     }
 
