@@ -115,18 +115,18 @@ public struct GossipStatus: Sendable, Equatable {
         switch state {
         case .off:
             Fault(
-                .gossipNotRunning, "gossip is turned off on this server",
+                .gossipNotRunning, "gossip is disabled on this server",
                 hint: "Set gossip.bind to an address and restart the server.")
         case .left:
             Fault(
                 .gossipNotRunning, "this server has left the cluster",
-                hint: "Restart it: it takes part again.")
+                hint: "Restart the server to rejoin.")
         case .starting:
             Fault(.gossipNotRunning, "gossip is starting", hint: "Try again in a moment.")
         case .running, .failed:
             Fault(
                 .gossipNotRunning,
-                "gossip does not run" + (detail.isEmpty ? "" : ": \(detail)"))
+                "gossip is not running" + (detail.isEmpty ? "" : ": \(detail)"))
         }
     }
 }

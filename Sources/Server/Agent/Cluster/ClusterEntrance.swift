@@ -43,16 +43,16 @@ struct ClusterEntrance: Sendable {
             guard seeds.isEmpty else { return .findCluster }
             throw Fault(
                 .dataDirectoryUnusable,
-                "\(settings.dataDirectory) is that of a server that waits to join the first of its "
-                    + "seeds, and gossip.seeds names none",
+                "\(settings.dataDirectory) belongs to a server that is waiting to join its first "
+                    + "seed, but gossip.seeds is empty",
                 hint: "Set gossip.seeds again, or start with an empty data directory.")
         }
         if !store.isUnused(bookTopic: settings.bookTopic) {
             if !seeds.isEmpty {
                 logger.warning(
                     """
-                    this server has data, so it founds a cluster of its own instead of joining \
-                    that of gossip.seeds; a server with an empty data directory joins
+                    bootstrapping a separate cluster because this server has data; to join the \
+                    cluster of gossip.seeds, start with an empty data directory
                     """)
             }
             return .found
@@ -69,7 +69,7 @@ struct ClusterEntrance: Sendable {
             // A store that has made a promise was emptied before.
             guard store.isUnused(bookTopic: settings.bookTopic) else { return }
             if try store.hasTopics {
-                logger.notice("this server has run alone and is unused, so it begins as a new one")
+                logger.notice("this standalone server is unused; reinitializing it as a new server")
             }
             try store.reset()
         }

@@ -66,7 +66,7 @@ struct NewServer {
                 // No event tells when a cluster can admit the server.
                 try await Task.sleep(for: Self.pause)
             } catch {
-                throw Fault(.cancelled, "the start was cancelled")
+                throw Fault(.cancelled, "startup was cancelled")
             }
         }
     }
@@ -89,7 +89,7 @@ struct NewServer {
             let clusters = others.compactMap(\.membership?.cluster)
             return clusters.isEmpty
                 ? .wait(
-                    "a cluster that admits it; the first server has no seeds, and each its own node.id"
+                    "a cluster to admit it; the first server must have no seeds, and each server a unique node.id"
                 )
                 : .join(clusters)
         }
@@ -137,14 +137,14 @@ struct NewServer {
 
     /// Asks servers for admission, one after the other.
     private func ask(_ servers: [PublishedServer]) async throws(Fault) -> ClusterState? {
-        var reason = "a server of its cluster that answers"
+        var reason = "a response from a server of its cluster"
         for server in servers {
             // Each may take its time to refuse, as while the cluster has no controller.
             try await notice.listen()
             do throws(Fault) {
                 return try await ask(server)
             } catch {
-                reason = "its admission by server \(server.number): \(error.message)"
+                reason = "admission by server \(server.number): \(error.message)"
             }
         }
         await notice.set(reason)
@@ -162,7 +162,8 @@ struct NewServer {
         guard let state = Broker.Admission.state(of: answer), state.clusterID != nil,
             state.servers.contains(where: { $0.store == request.store })
         else {
-            throw Fault(.unexpectedAnswer, "server \(server.number) answered without a place")
+            throw Fault(
+                .unexpectedAnswer, "server \(server.number) sent an invalid admission response")
         }
         return state
     }

@@ -34,8 +34,8 @@ struct Newcomer {
         if way != .findCluster, let invitation = try await invitation() {
             logger.warning(
                 """
-                a cluster has lost a server with this address, so this one asks to join it instead \
-                of founding another
+                an existing cluster has lost a server with this address; joining it instead of \
+                bootstrapping a new cluster
                 """, metadata: ["member": "\(invitation.gossipAddress)"])
             seeds = [invitation.gossipAddress]
             seedsFound = false
@@ -54,10 +54,13 @@ struct Newcomer {
             seeds = [invitation.gossipAddress]
         }
         guard let gossip, !seeds.isEmpty else {
-            throw rejoining.failure("no other server of its cluster is known or has called")
+            throw rejoining.failure("no other server of its cluster is known or has connected")
         }
         logger.critical(
-            "the votes, the identity or the metadata log of this server are damaged; it asks to join its cluster anew",
+            """
+            the vote journal, identity or metadata log of this server is damaged; requesting to \
+            rejoin the cluster
+            """,
             metadata: ["error": "\(damage.message)", "err_code": "\(damage.code.text)"])
         guard
             let state = try await findCluster(
@@ -65,7 +68,7 @@ struct Newcomer {
         else { preconditionFailure("only seeds found a cluster") }
         try rejoining.checkTakeover(in: state)
         logger.warning(
-            "this server sets its files aside, and copies all replicas from the other servers",
+            "moving this server's files aside and copying all replicas from the other servers",
             metadata: ["aside": "\(rejoining.asidePath)"])
         return state
     }
@@ -90,7 +93,7 @@ struct Newcomer {
 
     /// Waits for a call of a cluster that misses a server at this address.
     private func invitation() async throws(Fault) -> Broker.Invitation? {
-        logger.info("asks whether a cluster misses a server here, before it founds one")
+        logger.info("checking for an existing cluster before bootstrapping a new one")
         let (invitations, continuation) = AsyncStream<Broker.Invitation>.makeStream()
         gate.setInvitations(continuation)
         _ = try await network.start()
@@ -105,7 +108,7 @@ struct Newcomer {
         gate.setInvitations(nil)
         // The other servers shall connect once the broker can take their messages.
         await network.stopListening()
-        guard !Task.isCancelled else { throw Fault(.cancelled, "the start was cancelled") }
+        guard !Task.isCancelled else { throw Fault(.cancelled, "startup was cancelled") }
         return invitation
     }
 }

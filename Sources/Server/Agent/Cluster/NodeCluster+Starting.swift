@@ -74,7 +74,7 @@ extension NodeCluster {
             return try await Node.start(
                 settings: settings, fileSystem: fileSystem, logger: logger, output: output)
         } catch  where PeerGate.isDismissal(error) {
-            logger.warning("the server does not start", metadata: ["reason": "\(error.message)"])
+            logger.warning("the server cannot start", metadata: ["reason": "\(error.message)"])
             return nil
         }
     }

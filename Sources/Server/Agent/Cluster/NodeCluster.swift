@@ -152,7 +152,7 @@ final class NodeCluster: Sendable {
                             })
                     } catch {
                         logger.warning(
-                            "the connections between servers keep their keys",
+                            "cannot update the keys of peer connections; keeping the previous keys",
                             metadata: ["error": "\(error)"])
                     }
                 }

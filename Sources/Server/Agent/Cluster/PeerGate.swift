@@ -136,8 +136,8 @@ final class PeerGate: PeerNetworkDelegate {
     static func dismissal(because reason: String) -> Fault {
         Fault(
             .dataDirectoryUnusable, reason,
-            hint: "Start this server with an empty data directory: it joins the cluster anew. Keep "
-                + "the old one until nothing in it is missed.")
+            hint: "Start this server with an empty data directory: it rejoins as a new server. "
+                + "Keep the old directory until you are sure that no data is missing.")
     }
 
     /// Whether a server has stopped because its cluster refuses it.
@@ -164,7 +164,7 @@ final class PeerGate: PeerNetworkDelegate {
 
     func answer(_ call: IncomingCall) async -> Result<[UInt8], Fault> {
         guard call.from.server != 0 || call.kind == Broker.Admission.kind else {
-            return .failure(Fault(.invalidArgument, "a new server can only ask to be admitted"))
+            return .failure(Fault(.invalidArgument, "a new server can only request admission"))
         }
         if call.kind == Broker.Invitation.kind, let invitation = Broker.Invitation(call.payload),
             let invitations = state.withLock({ $0.invitations })

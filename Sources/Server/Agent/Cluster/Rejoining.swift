@@ -35,22 +35,22 @@ struct Rejoining: Sendable {
     /// Throws once the attempt has taken too long.
     func checkTime(waitingFor reason: String) throws(Fault) {
         guard start.duration(to: .now) >= Self.timeMax else { return }
-        throw failure("it has waited a minute for \(reason)")
+        throw failure("timed out after a minute waiting for \(reason)")
     }
 
     /// Throws if the cluster has admitted the successor beside the member, not in its place.
     func checkTakeover(in state: ClusterState) throws(Fault) {
         guard let old = state.servers.first(where: { $0.store == damaged.id }) else {
             guard state.clusterID != damaged.membership?.cluster else { return }
-            throw failure("it was no member of the cluster of its seeds")
+            throw failure("it was not a member of its seeds' cluster")
         }
-        if old.mode != .draining { throw failure("its node.id was \(old.name), and has changed") }
+        if old.mode != .draining { throw failure("its node.id has changed from \(old.name)") }
     }
 
     /// The error with which the start fails.
     func failure(_ reason: String) -> Fault {
         Fault(
-            damage.code, "\(damage.message). The server cannot join its cluster anew: \(reason)",
+            damage.code, "\(damage.message). The server cannot rejoin its cluster: \(reason)",
             hint:
                 "Keep the data directory: it may hold the only copy of some records. If `cordwood cluster "
                 + "status` shows other servers down, start them, then this one. If the cluster needs this "

@@ -43,7 +43,7 @@ actor WaitingNotice {
             defer { reason = text }
             return reason != text
         }
-        if isNew { logger.notice("this server waits", metadata: ["for": "\(text)"]) }
+        if isNew { logger.notice("this server is waiting", metadata: ["for": "\(text)"]) }
     }
 
     /// The condition that the server waits for.
@@ -52,8 +52,8 @@ actor WaitingNotice {
     private nonisolated var problem: ClusterProblem {
         ClusterProblem(
             .notAdmitted,
-            "the server \(settings.nodeID) waits for \(text)",
-            remedy: "Start the servers that are missing, or correct the settings; it then goes on.")
+            "server \(settings.nodeID) is waiting for \(text)",
+            remedy: "Start the missing servers, or correct the settings; startup then continues.")
     }
 
     /// Begins to answer clients if the wait takes long.

@@ -32,7 +32,7 @@ enum AdvertisedName {
                 // DNS does not announce new records.
                 try await Task.sleep(for: pause)
             } catch {
-                throw Fault(.cancelled, "the start was cancelled")
+                throw Fault(.cancelled, "startup was cancelled")
             }
         }
     }

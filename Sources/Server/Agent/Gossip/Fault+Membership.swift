@@ -39,13 +39,13 @@ extension Fault {
             self.init(
                 .invalidValue, error.message,
                 hint: """
-                    Set gossip.bind to an address of the network, or gossip.advertise to the one \
-                    that the other servers reach this machine at.
+                    Set gossip.bind to a routable address, or gossip.advertise to an address that \
+                    the other servers can reach.
                     """)
         case .unknownHost:
             self.init(
                 .invalidValue, "gossip.advertise: \(error.message)",
-                hint: "Use an address, or a name that this machine can look up.")
+                hint: "Use an IP address, or a host name that this machine can resolve.")
         case .keyringFile: self.init(.invalidValue, "gossip.keyring: \(error.message)")
         case .tooLarge:
             self.init(

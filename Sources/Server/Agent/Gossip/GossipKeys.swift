@@ -34,7 +34,7 @@ public enum GossipKeys {
             do throws(MembershipError) {
                 keys.append(try GossipKey(base64: text))
             } catch {
-                throw file.refusal("line \(number + 1) is no base64 of 16, 24 or 32 bytes")
+                throw file.refusal("line \(number + 1) is not a base64 key of 16, 24 or 32 bytes")
             }
         }
         guard !keys.isEmpty else { throw file.refusal("has no key") }
@@ -64,12 +64,13 @@ public enum GossipKeys {
                 try GossipKey(base64: String(text))
             }
         } catch {
-            throw file.refusal("is no JSON array of keys")
+            throw file.refusal("is not a JSON array of keys")
         }
     }
 
     private static func secret(_ path: String, of key: String) -> SecretFile {
         SecretFile(
-            path: path, key: key, hint: "Make a key with `openssl rand -base64 32`, one a line.")
+            path: path, key: key,
+            hint: "Generate keys with `openssl rand -base64 32`, one per line.")
     }
 }

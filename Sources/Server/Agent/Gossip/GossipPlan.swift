@@ -58,8 +58,9 @@ struct GossipPlan: Sendable {
             guard !serf.keys.isEmpty || access(gossip.keyring, F_OK) == 0 else {
                 throw Fault(
                     .invalidValue,
-                    "gossip.keyring: there is no \(gossip.keyring), and gossip.keys.file is not set",
-                    hint: "Set gossip.keys.file as well: the keyring begins with its keys.")
+                    "gossip.keyring: \(gossip.keyring) does not exist, and gossip.keys.file is "
+                        + "not set",
+                    hint: "Set gossip.keys.file as well: it provides the keyring's initial keys.")
             }
             serf.keyringFile = gossip.keyring
         }

@@ -22,8 +22,8 @@ extension NodeGossip: ServerGossip {
         let seeds = try addresses.map { text throws(Fault) in
             guard let address = GossipAddress.parse(text) else {
                 throw Fault(
-                    .invalidArgument, "'\(text)' is no address",
-                    hint: "Give host, host:port or [IPv6]:port.")
+                    .invalidArgument, "invalid address '\(text)'",
+                    hint: "Use host, host:port or [IPv6]:port.")
             }
             return address.description
         }
@@ -112,15 +112,17 @@ extension NodeGossip: ServerGossip {
             }
             guard coordinate != nil else {
                 throw Fault(
-                    .memberNotFound, "no coordinate is known of a member named '\(name)'",
-                    hint: "See `cordwood members list`; the first coordinate comes with a probe.")
+                    .memberNotFound, "no network coordinate is known for member '\(name)'",
+                    hint: "See `cordwood members list`; a coordinate is available after the first "
+                        + "probe.")
             }
         }
         let time = try await Fault.translating { () throws(MembershipError) in
             try await serf.roundTrip(between: from, and: to)
         }
         guard let time else {
-            throw Fault(.memberNotFound, "the coordinates of \(from) and \(to) do not go together")
+            throw Fault(
+                .memberNotFound, "the network coordinates of \(from) and \(to) are incompatible")
         }
         return time
     }
@@ -154,7 +156,7 @@ extension KeyOutcome {
         let failures =
             report.answers.filter { !$0.isSuccess }.map {
                 Failure(member: $0.from, reason: $0.message)
-            } + report.missing.map { Failure(member: $0, reason: "did not answer") }
+            } + report.missing.map { Failure(member: $0, reason: "did not respond") }
         let primaries = Dictionary(report.primaryKeys.map { ($0.key, $0.count) }) { $1 }
         let keys = report.keys.compactMap { entry -> Key? in
             // A member may list something that is no key, and so has no fingerprint.

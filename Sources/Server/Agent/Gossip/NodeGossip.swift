@@ -102,7 +102,7 @@ final class NodeGossip: Sendable {
                 try await serf.setTags(tags)
             } catch {
                 logger.warning(
-                    "the other servers may not know this one's addresses yet",
+                    "the other servers may not have received this server's addresses yet",
                     metadata: ["error": "\(error)"])
             }
         }
@@ -146,7 +146,7 @@ final class NodeGossip: Sendable {
                         try await serf.leave()
                     } catch {
                         self.logger.warning(
-                            "the others may not have been told that this server leaves",
+                            "the other members may not have been notified that this server is leaving",
                             metadata: ["error": "\(error)"])
                     }
                 }
@@ -190,7 +190,7 @@ final class NodeGossip: Sendable {
         }
         guard !wasWanted else { return }
         logger.error(
-            "gossip has ended; the server goes on without it, and knows of no others",
+            "gossip has stopped; the server continues without membership information",
             metadata: [
                 "reason": "\(detail)", "err_code": "\(ErrorCode.gossipNotRunning.text)",
             ])
@@ -209,7 +209,7 @@ final class NodeGossip: Sendable {
                 }
             case .missed(let count):
                 logger.notice(
-                    "events of members were missed; all members are read again",
+                    "membership events were missed; reloading the member list",
                     metadata: ["missed": "\(count)"])
                 await readAll(of: serf)
             }

@@ -15,7 +15,7 @@ enum BlockingWork {
             result = try await pool.runIfActive { Result { () throws(Fault) in try body() } }
         } catch {
             // The pool refuses work only when the task was cancelled before it began.
-            throw Fault(.cancelled, "the start was cancelled")
+            throw Fault(.cancelled, "startup was cancelled")
         }
         // Its thread has nothing left to do, so this cannot fail.
         try? await pool.shutdownGracefully()

@@ -89,14 +89,14 @@ final class CasbinFiles: Sendable {
     private func check() {
         do throws(Fault) {
             if try readAgain() {
-                logger.notice("new access rules decide", metadata: ["policy": "\(settings.policy)"])
+                logger.notice("access rules reloaded", metadata: ["policy": "\(settings.policy)"])
             }
             state.withLock { $0.error = nil }
         } catch {
             guard state.withLock({ $0.error }) != error.message else { return }
             state.withLock { $0.error = error.message }
             logger.error(
-                "the new access rules cannot be used, and the old ones stay",
+                "cannot reload the access rules; keeping the previous rules",
                 metadata: ["error": "\(error.message)", "err_code": "\(error.code.text)"])
         }
     }

@@ -77,7 +77,7 @@ final class ConnectionGuard: ChannelInboundHandler {
         context.fireChannelActive()
         if let refusal = connections.open(peer) {
             logger.warning(
-                "a connection was refused", metadata: metadata(context, reason: refusal.rawValue))
+                "connection rejected", metadata: metadata(context, reason: refusal.rawValue))
             clients.noteRefusal(
                 at: context.remoteAddress?.hostAndZone ?? "unknown", because: refusal.rawValue)
             context.close(promise: nil)
@@ -111,7 +111,7 @@ final class ConnectionGuard: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if let reason = error.tlsFailure {
-            logger.info("a connection was closed", metadata: metadata(context, reason: reason))
+            logger.info("connection closed", metadata: metadata(context, reason: reason))
             clients.noteRefusal(
                 at: context.remoteAddress?.hostAndZone ?? "unknown", because: reason)
         }
@@ -159,7 +159,7 @@ final class ConnectionGuard: ChannelInboundHandler {
         switch phase {
         case nil: return
         case .greeting(let until):
-            if now >= until { return close(context, reason: "no HTTP/2 in time") }
+            if now >= until { return close(context, reason: "HTTP/2 handshake timed out") }
             next = until
         case .open(let until):
             if now >= until { return leave(context) }
@@ -168,12 +168,12 @@ final class ConnectionGuard: ChannelInboundHandler {
         case .leaving(let since):
             let hasAnswered = lastRead >= since
             if !hasAnswered, now >= since + limits.leaveAnswer {
-                return close(context, reason: "no answer to being asked to leave")
+                return close(context, reason: "no response to GOAWAY")
             }
             if now >= since + limits.grace { return endCalls(context) }
             next = since + (hasAnswered ? limits.grace : min(limits.leaveAnswer, limits.grace))
         case .ending(let until):
-            if now >= until { return close(context, reason: "grace is over") }
+            if now >= until { return close(context, reason: "grace period expired") }
             next = until
         }
         let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
@@ -184,7 +184,7 @@ final class ConnectionGuard: ChannelInboundHandler {
     }
 
     private func close(_ context: ChannelHandlerContext, reason: String) {
-        logger.info("a connection was closed", metadata: metadata(context, reason: reason))
+        logger.info("connection closed", metadata: metadata(context, reason: reason))
         phase = nil
         context.close(promise: nil)
     }

@@ -33,7 +33,7 @@ enum Listener {
                 resolved.host = found.hostAndZone ?? address.host
             } catch {
                 throw Fault(
-                    .invalidValue, "\(key): there is no host \(address.host)",
+                    .invalidValue, "\(key): cannot resolve host \(address.host)",
                     hint: "Use an address of this machine, such as 127.0.0.1.")
             }
         }
@@ -60,19 +60,19 @@ enum Listener {
         switch code {
         case EADDRINUSE:
             return Fault(
-                .addressInUse, "\(address) is taken by another program",
+                .addressInUse, "\(address) is already in use",
                 hint: """
-                    Stop it (`ss -ltnp` shows it), or choose another address with \(flag); \
-                    port 0 takes one that is free.
+                    Stop the program that uses it (see `ss -ltnp`), or choose another address \
+                    with \(flag); port 0 selects a free port.
                     """)
         case EADDRNOTAVAIL:
             return Fault(
                 .invalidValue, "\(address) is not an address of this machine",
-                hint: "Use one that is, such as 127.0.0.1.")
+                hint: "Use a local address, such as 127.0.0.1.")
         case EACCES:
             return Fault(
-                .invalidValue, "the process may not listen on \(address)",
-                hint: "Use a port from 1024 on.")
+                .invalidValue, "permission denied to listen on \(address)",
+                hint: "Use port 1024 or higher.")
         default:
             return Fault(
                 .internalError, "cannot listen on \(address): \(String(cString: strerror(code)))")

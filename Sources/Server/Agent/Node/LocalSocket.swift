@@ -35,7 +35,7 @@ public struct LocalSocket: Sendable, Equatable {
         let directory = String(path.dropLast("/socket".count))
         let problem: String
         if path.utf8.count > Self.pathSizeMax {
-            problem = "a socket's path has at most \(Self.pathSizeMax) bytes"
+            problem = "a socket path can have at most \(Self.pathSizeMax) bytes"
         } else if mkdir(directory, 0o700) != 0 && errno != EEXIST || chmod(directory, 0o700) != 0 {
             problem = String(cString: strerror(errno))
         } else {
@@ -48,7 +48,7 @@ public struct LocalSocket: Sendable, Equatable {
     /// Logs that the socket is not served.
     func note(_ problem: String, in logger: Logger) {
         logger.warning(
-            "there is no socket for administration",
+            "cannot open the local administration socket",
             metadata: ["path": "\(path)", "reason": "\(problem)"])
     }
 }

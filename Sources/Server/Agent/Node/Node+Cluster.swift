@@ -53,7 +53,7 @@ extension Node {
                     // The next start creates it.
                 } catch {
                     logger.error(
-                        "the book's topic was not created", metadata: ["error": "\(error)"])
+                        "cannot create the topic for log.v1.Log", metadata: ["error": "\(error)"])
                 }
             })
     }

@@ -64,7 +64,7 @@ final class ConnectionCount: ChannelInboundHandler {
         let peer = ConnectionLimits.Peer(context.remoteAddress)
         if let refusal = connections.open(peer) {
             logger.warning(
-                "a Kafka connection was refused",
+                "Kafka connection rejected",
                 metadata: [
                     "client": "\(context.remoteAddress?.ipAddress ?? "unknown")",
                     "reason": "\(refusal.rawValue)",

@@ -157,7 +157,7 @@ extension Node {
         let isChosen = limits.connections != LimitSettings().connections
         logger.log(
             level: isChosen ? .notice : .info,
-            "the limit of open files allows fewer connections than limits.connection.total",
+            "the open file limit allows fewer connections than limits.connection.total",
             metadata: [
                 "connections": .stringConvertible(shares.connections),
                 "open_files": .stringConvertible(shares.total),

@@ -194,7 +194,7 @@ public final class Node: Service, Sendable {
     /// Stops because of an error, which ``run()`` throws.
     func fail(_ fault: Fault) {
         guard !isAskedToStop else { return }
-        logger.critical("the server stops", metadata: ["error": "\(fault)"])
+        logger.critical("the server is shutting down", metadata: ["error": "\(fault)"])
         failure.withLock { $0 = fault }
         if fault.message == PeerJudge.removal(of: broker.serverNumber).reason {
             readiness.noteRemoval()

@@ -51,8 +51,7 @@ struct NodeInputs: Sendable {
         guard settings.listen.peersAddress == nil else { return }
         throw Fault(
             .dataDirectoryUnusable,
-            "\(settings.dataDirectory) belongs to a cluster, and this server has no address for "
-                + "the others",
+            "\(settings.dataDirectory) belongs to a cluster, but this server has no peer address",
             hint: "Set listen.peers.address, or --peers.")
     }
 
@@ -70,8 +69,8 @@ struct NodeInputs: Sendable {
             throw Fault(
                 .certificateUnusable,
                 tls.authorities.isEmpty
-                    ? "the servers of a cluster check each other's certificates, which needs tls.ca"
-                    : "\(tls.certificate) has no name, or is not for servers")
+                    ? "tls.ca is required: the servers of a cluster verify each other's certificates"
+                    : "\(tls.certificate) has no name, or is not a server certificate")
         }
         return contexts
     }

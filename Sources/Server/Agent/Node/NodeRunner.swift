@@ -279,7 +279,7 @@ private final class Stopper: Sendable {
     /// Ends the process if it is still stopping.
     private func cut(after grace: Duration) {
         guard case .stopping = state.withLock({ $0 }) else { return }
-        logger.critical("the stop took too long and was cut", metadata: ["grace": "\(grace)"])
+        logger.critical("graceful shutdown timed out", metadata: ["grace": "\(grace)"])
         _exit(1)
     }
 }

@@ -12,7 +12,7 @@ struct CollectorHeaders: Sendable {
         guard !settings.headersFile.isEmpty else { return }
         let file = SecretFile(
             path: settings.headersFile, key: "telemetry.otlp.headers.file",
-            hint: "Write one header a line, such as `authorization: Bearer TOKEN`.")
+            hint: "Write one header per line, such as `authorization: Bearer TOKEN`.")
         values = []
         let lines = try file.readText().split(omittingEmptySubsequences: false) {
             $0 == "\n" || $0 == "\r\n" || $0 == "\r"
@@ -23,7 +23,7 @@ struct CollectorHeaders: Sendable {
             guard let header = OpenTelemetryVariables.Pair(text.utf8, separator: ":"),
                 header.isValidHeader
             else {
-                throw file.refusal("line \(number + 1) is no header")
+                throw file.refusal("line \(number + 1) is not a valid header")
             }
             values.append(header)
         }

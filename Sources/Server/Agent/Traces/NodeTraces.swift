@@ -40,7 +40,7 @@ struct NodeTraces: Sendable {
             to: collector
         ) { count, reason in
             logger.warning(
-                "spans are lost on the way to the collector",
+                "cannot export spans to the collector",
                 metadata: [
                     "spans": .stringConvertible(count), "endpoint": "\(endpoint.text)",
                     "error": "\(reason)",

@@ -97,7 +97,7 @@ final class AuditTopic: Sendable {
                 failureCount += 1
                 if failureCount == Self.patience {
                     logger.warning(
-                        "the topic of the audit cannot be written; trying again",
+                        "cannot write to the audit topic; retrying",
                         metadata: ["error": "\(error)"])
                 }
                 // The topic may have no leader for a while. Nothing cancels the task.

@@ -188,7 +188,7 @@ public struct RequestScope: Sendable {
         try require(operation, on: Resource(.topic, topic))
         guard !TopicName.isInternal(topic) || operation == .read || operation == .describe else {
             throw Fault(
-                .invalidTopicName, "\(topic) is the server's own topic, which only it changes")
+                .invalidTopicName, "\(topic) is an internal topic and cannot be modified")
         }
         return try broker.partition(topic, number)
     }

@@ -51,7 +51,7 @@ public struct AccessAdmin: Sendable {
     ) async throws(Fault) -> Value {
         let value: Value = try await control.request { node, completion in
             var decided: Result<Value, Fault> = .failure(
-                Fault(.internalError, "nothing was decided"))
+                Fault(.internalError, "the request produced no result"))
             node.proposals.submit { state throws(Fault) in
                 let (changes, value) = try decide(state.access)
                 decided = .success(value)
@@ -82,7 +82,7 @@ public struct AccessAdmin: Sendable {
         try checkRulesAreKept()
         guard rules.count <= AccessState.rulesMax else {
             throw Fault(
-                .invalidArgument, "a cluster has at most \(AccessState.rulesMax) access rules")
+                .invalidArgument, "a cluster can have at most \(AccessState.rulesMax) access rules")
         }
         let review = ruleReview()
         for rule in rules {
@@ -99,7 +99,7 @@ public struct AccessAdmin: Sendable {
     public func removeAccessRules(_ filters: [RuleFilter]) async throws(Fault) -> [[AccessRule]] {
         try checkRulesAreKept()
         guard filters.count <= Self.filtersMax else {
-            throw Fault(.invalidArgument, "a request has at most \(Self.filtersMax) filters")
+            throw Fault(.invalidArgument, "a request can have at most \(Self.filtersMax) filters")
         }
         return try await change { state throws(Fault) in
             let rules = state.rules
@@ -109,7 +109,7 @@ public struct AccessAdmin: Sendable {
                 let found = rules.filter(filter.selects)
                 count += found.count
                 guard count <= Self.selectedMax else {
-                    throw Fault(.invalidArgument, "the filters select the same rules too often")
+                    throw Fault(.invalidArgument, "the filters produce too many duplicate matches")
                 }
                 selected.append(found)
             }
@@ -123,7 +123,7 @@ public struct AccessAdmin: Sendable {
         guard let file = accessRules.file else { return }
         throw Fault(
             .invalidArgument, "the access rules of this server are in \(file)",
-            hint: "Change that file: the server reads it again within 10 seconds.")
+            hint: "Edit that file: the server reloads it within 10 seconds.")
     }
 
     /// Sets whether the access rules decide.
@@ -181,7 +181,7 @@ public struct AccessAdmin: Sendable {
     public func changeQuotas(_ quotas: [ClientQuota]) async throws(Fault) {
         guard quotas.count <= AccessState.quotasMax else {
             throw Fault(
-                .invalidArgument, "a cluster has at most \(AccessState.quotasMax) quotas")
+                .invalidArgument, "a cluster can have at most \(AccessState.quotasMax) quotas")
         }
         for quota in quotas where quota.limit > 0 { try quota.check() }
         guard !quotas.isEmpty else { return }
@@ -215,7 +215,7 @@ public struct AccessAdmin: Sendable {
         }
         let size = AccessState.RefusedKey.noteSizeMax
         guard note.utf8.count <= size else {
-            throw Fault(.invalidArgument, "the note on a key has at most \(size) bytes")
+            throw Fault(.invalidArgument, "the note on a key can have at most \(size) bytes")
         }
         try await commit([.refuseKey(.init(fingerprint: fingerprint, note: note))])
     }
@@ -254,7 +254,7 @@ public struct AccessAdmin: Sendable {
             return .refused
         } catch {
             logger.warning(
-                "the key of a removed server is not refused",
+                "cannot add a removed server's key to the refused keys",
                 metadata: ["server": .stringConvertible(number), "error": "\(error)"])
             return .unknown
         }
@@ -276,7 +276,7 @@ public struct AccessAdmin: Sendable {
         guard fingerprint.count == size else {
             throw Fault(
                 .invalidArgument,
-                "the fingerprint of a key has \(size) bytes, not \(fingerprint.count)")
+                "a key fingerprint must have \(size) bytes, not \(fingerprint.count)")
         }
     }
 }

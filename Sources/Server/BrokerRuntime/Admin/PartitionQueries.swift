@@ -33,7 +33,7 @@ public struct PartitionQueries: Sendable {
             return view.own
         }
         guard let leader = view.read({ $0.leader(of: partition.group)?.server }), leader != view.own
-        else { throw Fault(.notLeader, "\(partition.name) has no leader at the moment") }
+        else { throw Fault(.notLeader, "\(partition.name) currently has no leader") }
         return leader
     }
 
@@ -189,7 +189,7 @@ public struct PartitionQueries: Sendable {
     private func ledPartition(of group: GroupID) throws(Fault) -> Partition {
         let partition = try catalog.partition(group.topic, Int(group.partition))
         guard partition.isLeading else {
-            throw Fault(.notLeader, "server \(view.own) does not lead \(partition.name)")
+            throw Fault(.notLeader, "server \(view.own) is not the leader of \(partition.name)")
         }
         return partition
     }

@@ -98,7 +98,9 @@ final class ServerReporter: Sendable {
             return .success(try await queries.peers.call(server, ClientsCall()).report)
         } catch  where error.code == .invalidArgument {
             return .failure(
-                Fault(.invalidArgument, "it runs an earlier release, which does not tell"))
+                Fault(
+                    .invalidArgument,
+                    "it runs an earlier release, which does not report its clients"))
         } catch {
             return .failure(error)
         }

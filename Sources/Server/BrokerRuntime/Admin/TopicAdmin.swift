@@ -19,7 +19,7 @@ public struct TopicAdmin: Sendable {
     /// other.
     public func checkIsNew(_ name: String) throws(Fault) {
         guard catalog[name] == nil else {
-            throw Fault(.topicExists, "there is a topic \(name) already")
+            throw Fault(.topicExists, "topic \(name) already exists")
         }
     }
 
@@ -42,8 +42,8 @@ public struct TopicAdmin: Sendable {
         guard TopicName.isInternal(name) == isInternal else {
             throw Fault(
                 .invalidTopicName,
-                "names that begin with \(TopicName.internalPrefix) are those of the server's own "
-                    + "topics, and \(name) was to be \(isInternal ? "one" : "a user's")")
+                "the prefix \(TopicName.internalPrefix) is reserved for internal topics, and "
+                    + "\(name) was requested as \(isInternal ? "one" : "a user topic")")
         }
         let topic: AppliedTopic = try await control.request { node, completion throws(Fault) in
             try node.topics.create(

@@ -73,7 +73,7 @@ public struct PasswordLogin: Sendable {
             throw await refuse(
                 user, over: connection, service,
                 credential == nil ? "there is no such user with SCRAM-SHA-256" : "wrong password",
-                telling: "the user or the password is wrong")
+                telling: "invalid user name or password")
         }
         return caller
     }

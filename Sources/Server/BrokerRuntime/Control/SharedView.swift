@@ -87,7 +87,7 @@ final class SharedView: Sendable {
             guard isWaiting else { return }
             do throws(Fault) {
                 try await waiter.wait(
-                    atMost: electionTime, orFail: Fault(.notLeader, "nobody was elected"))
+                    atMost: electionTime, orFail: Fault(.notLeader, "no leader was elected"))
             } catch {
                 // The caller tells what is known.
                 return

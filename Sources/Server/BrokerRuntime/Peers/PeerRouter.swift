@@ -20,7 +20,9 @@ final class PeerRouter: Sendable {
 
         func call(
             _ server: UInt32, kind: UInt16, payload: [UInt8], timeout: Duration
-        ) async throws(Fault) -> [UInt8] { throw Fault(.unreachable, "this server has no cluster") }
+        ) async throws(Fault) -> [UInt8] {
+            throw Fault(.unreachable, "this server is not part of a cluster")
+        }
     }
 
     let link: any ClusterLink

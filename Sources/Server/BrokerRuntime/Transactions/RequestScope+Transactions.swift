@@ -44,10 +44,10 @@ package struct TransactionHandle: Sendable {
     /// - Throws: ``Faults/ErrorCode/transactionNotFound``; ``Faults/ErrorCode/notLeader`` without a
     ///   coordinator.
     package func describe() async throws(Fault) -> TransactionDescription {
-        let absence = Fault(.transactionNotFound, "there is no transactional id \(id)")
+        let absence = Fault(.transactionNotFound, "transactional id \(id) does not exist")
         guard broker.hasTransactions else { throw absence }
         guard let coordinator else {
-            throw Fault(.notLeader, "\(id) has no coordinator at the moment")
+            throw Fault(.notLeader, "\(id) currently has no coordinator")
         }
         guard
             let found = try await broker.peers.call(coordinator, TransactionStatesCall.one(id))
@@ -99,7 +99,8 @@ extension RequestScope {
         guard let id = TransactionalID(text) else {
             throw Fault(
                 .invalidArgument,
-                "a transactional id has 1 to \(TransactionalID.sizeMax) bytes, not \(text.utf8.count)"
+                "a transactional id must have 1 to \(TransactionalID.sizeMax) bytes, not "
+                    + "\(text.utf8.count)"
             )
         }
         return TransactionHandle(id: id, broker: broker)
@@ -123,7 +124,7 @@ extension RequestScope {
         guard broker.hasTransactions else { return (found, hasMore) }
         for part in 0..<(broker.groups.coordinatesAll ? 1 : GroupsTopic.partitionCount) {
             guard let server = broker.coordinators.coordinator(ofPart: part) else {
-                throw Fault(.notLeader, "some transactional ids have no coordinator at the moment")
+                throw Fault(.notLeader, "some transactional ids currently have no coordinator")
             }
             let response = try await broker.peers.call(
                 server, TransactionStatesCall.list(part: UInt32(part), openOnly: openOnly))
@@ -170,7 +171,7 @@ extension RequestScope {
     ) async throws(Fault) {
         let partition = try broker(for: .alter).partition(topic, number)
         guard partition.isLeading else {
-            throw Fault(.notLeader, "this server does not lead \(partition.name)")
+            throw Fault(.notLeader, "this server is not the leader of \(partition.name)")
         }
         let known = try await partition.describeProducers().first { $0.producer.id == producer.id }
         guard let open = known?.open?.transaction else {

@@ -80,7 +80,7 @@ struct TransactionRouter: Sendable {
                 of: queries.catalog.partition(TopicID(number: topic), Int(number)))
         case .coordinator(let subject):
             guard let server = directory.coordinator(of: subject) else {
-                throw Fault(.notLeader, "\(subject) has no coordinator at the moment")
+                throw Fault(.notLeader, "\(subject) currently has no coordinator")
             }
             return server
         }
@@ -141,7 +141,7 @@ struct TransactionRouter: Sendable {
             } catch {
                 throw Fault(
                     .notLeader,
-                    "server \(queries.view.own) does not coordinate these transactions now")
+                    "server \(queries.view.own) is not the coordinator of these transactions")
             }
         }
     }

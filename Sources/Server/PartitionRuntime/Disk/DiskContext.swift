@@ -125,7 +125,7 @@ package final class DiskContext: Sendable {
             .storageFailed,
             "\(directory.path) is no longer the directory that the server has opened: it was "
                 + "removed, or another volume was mounted over it",
-            hint: "Put the directory back in its place, then restart the server.")
+            hint: "Restore the directory to its location, then restart the server.")
         refusals.withLock { $0.lost = fault }
         guard !hasLostDirectory.exchange(true, ordering: .sequentiallyConsistent) else {
             return fault

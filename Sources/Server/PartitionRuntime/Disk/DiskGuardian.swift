@@ -113,15 +113,16 @@ struct DiskGuardian {
         if free < resumeBytes {
             return Fault(
                 .diskFull,
-                "the disk of \(directory) has \(free) bytes left, and records are taken from "
-                    + "\(resumeBytes) on (disk.critical and disk.reserve)",
-                hint: "Make room, shorten retention, or set disk.critical lower. Reads go on.")
+                "the disk of \(directory) has \(free) bytes free, but writes require "
+                    + "\(resumeBytes) (disk.critical and disk.reserve)",
+                hint: "Free disk space, shorten retention, or lower disk.critical. Reads are not "
+                    + "affected.")
         }
         return Fault(
             .diskFull,
-            "a write to \(directory) found no room, although \(free) bytes are free",
-            hint: "Look for a quota, or a file system without inodes (df -i) or room for its own "
-                + "data. Writes resume by themselves; reads go on.")
+            "a write to \(directory) failed for lack of space, although \(free) bytes are free",
+            hint: "Check for a disk quota, or a file system that is out of inodes (df -i) or "
+                + "metadata space. Writes resume automatically; reads are not affected.")
     }
 
     // MARK: The reserve

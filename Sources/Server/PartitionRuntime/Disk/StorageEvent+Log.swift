@@ -38,48 +38,51 @@ extension StorageEvent {
 
     private var message: Logger.Message {
         switch self {
-        case .diskNotMeasured: "cannot measure the disk"
-        case .diskFull: "the disk is full: appends are refused until there is room"
-        case .diskLow: "the disk is getting full"
-        case .diskHasRoom: "the disk has room again"
-        case .reserveNotHeld: "cannot hold a reserve on the disk"
-        case .reserveNotReleased: "cannot give up the reserve"
+        case .diskNotMeasured: "cannot determine free disk space"
+        case .diskFull: "the disk is full: writes are rejected until space is freed"
+        case .diskLow: "disk space is low"
+        case .diskHasRoom: "disk space has recovered"
+        case .reserveNotHeld: "cannot allocate the disk reserve"
+        case .reserveNotReleased: "cannot release the disk reserve"
         case .directoryLost:
-            "the data directory is gone; nothing is taken until the server is restarted"
+            "the data directory is missing; writes are rejected until the server is restarted"
         case .folderNotRemoved:
-            "cannot remove the files of a replica that is gone; the next start tries again"
-        case .arrivalsNotRead: "no times of records were read"
-        case .arrivalsNotSaved: "the times of records were not saved"
+            "cannot delete the files of a removed replica; retrying at the next startup"
+        case .arrivalsNotRead: "cannot read record arrival times"
+        case .arrivalsNotSaved: "cannot save record arrival times"
         case .journalDamaged:
-            "the journal of votes is damaged; it is put aside, and a new one is begun"
+            "the vote journal is damaged; moving it aside and starting a new one"
         case .journalFailed:
-            "the journal of votes failed; no partition takes records until a restart"
+            "the vote journal failed; all partitions reject writes until a restart"
         case .walReplayed: "replayed the write-ahead log"
         case .walFailed:
             "write-ahead log I/O failed; partitions are synced individually if necessary"
-        case .walNotRemoved: "cannot remove the write-ahead log; the next start replays it"
-        case .tornTailCut: "cut a torn tail that was never acknowledged under durability fsync"
-        case .strayFile: "a stray file"
-        case .checkpointLost: "the checkpoint was lost; all of the log was scanned"
-        case .damaged: "damaged: the partition takes no records until it is repaired"
-        case .openingFailed: "a partition cannot be opened"
-        case .reopened: "a partition was opened anew"
+        case .walNotRemoved:
+            "cannot remove the write-ahead log; it will be replayed at the next startup"
+        case .tornTailCut:
+            "truncated a torn tail that was never acknowledged under durability fsync"
+        case .strayFile: "unexpected file"
+        case .checkpointLost: "the checkpoint was lost; scanned the entire log"
+        case .damaged: "the partition is damaged and read-only until it is repaired"
+        case .openingFailed: "cannot open a partition"
+        case .reopened: "reopened a partition"
         case .reopeningFailed:
-            "a partition cannot be opened anew; it takes no records until a restart or a rebuild"
-        case .closingFailed: "a log was not closed in order; the next start recovers it"
+            "cannot reopen a partition; it rejects writes until a restart or a rebuild"
+        case .closingFailed:
+            "a log was not closed cleanly; it will be recovered at the next startup"
         case .storageFailed:
-            "storage failed; the partition takes no records until the server is restarted or the replica is rebuilt"
-        case .resourcesLacking: "a partition takes no records until the server has what it lacks"
-        case .lastAppendFailed: "records were refused while stopping"
+            "storage failed; the partition rejects writes until the server is restarted or the replica is rebuilt"
+        case .resourcesLacking: "a partition rejects writes until system resources are available"
+        case .lastAppendFailed: "records were rejected during shutdown"
         case .datedInFuture:
-            "records are dated in the future; retention counts them from their arrival"
-        case .clockIsWrong(nil): "the clock agrees with those of the other servers again"
+            "record timestamps are in the future; retention uses their arrival time"
+        case .clockIsWrong(nil): "the clock is in sync with the other servers again"
         case .clockIsWrong:
-            "the clock is over a minute from those of the other servers: no records are removed by age"
+            "clock skew from the other servers exceeds a minute: time-based retention is suspended"
         case .housekeepingFailed: "housekeeping failed"
-        case .segmentsNotRemoved: "cannot remove old segments; the next start tries again"
+        case .segmentsNotRemoved: "cannot delete old segments; retrying at the next startup"
         case .compacted: "compacted a partition"
-        case .compactionFailed: "cannot compact a partition; trying again later"
+        case .compactionFailed: "cannot compact a partition; retrying later"
         case .indexRebuilt: "rebuilt an index"
         case .indexNotRebuilt: "cannot rebuild an index"
         case .scrubFoundDamage: "the scrubber found damaged records"
@@ -87,9 +90,9 @@ extension StorageEvent {
         case .repair(_, let event): event.message
         case .lossNotMarked:
             "cannot record that a replica lacks records; do not restart the server until it has caught up"
-        case .journalRewritten: "the journal of votes is damaged; writing it again from memory"
+        case .journalRewritten: "the vote journal is damaged; rewriting it from memory"
         case .asideNotRemoved:
-            "cannot remove the earlier files of a rebuilt replica; the next start tries again"
+            "cannot delete the old files of a rebuilt replica; retrying at the next startup"
         case .replica(_, let observation): observation.message
         }
     }
@@ -175,15 +178,15 @@ extension Observation {
     /// Each event has a message of its own, since the log limits how often one is repeated.
     fileprivate var message: Logger.Message {
         switch self {
-        case .electionStarted(_, isPreVote: true): "a replica asks whether it can be elected"
-        case .electionStarted: "a replica asks for votes"
-        case .becameLeader: "a replica leads"
-        case .steppedDown: "a replica leads no more"
-        case .fellQuiet: "a replica rests"
-        case .woke: "a replica rests no more"
+        case .electionStarted(_, isPreVote: true): "replica started a pre-vote"
+        case .electionStarted: "replica started an election"
+        case .becameLeader: "replica became leader"
+        case .steppedDown: "replica lost leadership"
+        case .fellQuiet: "replica became idle"
+        case .woke: "replica became active"
         case .lostEntries:
             "a replica lacks records that it had acknowledged; it fetches them before it votes again"
-        case .halted: "a replica contradicts another one, and is stopped"
+        case .halted: "stopped a replica that conflicts with another replica"
         case .truncated, .probing, .sentSnapshot, .installedSnapshot: "replica"
         }
     }

@@ -39,7 +39,8 @@ package final class ReplicaManager: Sendable {
     ) throws(Fault) {
         guard ShardRouter.counts.contains(settings.shardCount) else {
             throw Fault(
-                .invalidArgument, "a server has 1 to 8 log shards, not \(settings.shardCount)")
+                .invalidArgument, "a server must have 1 to 8 log shards, not \(settings.shardCount)"
+            )
         }
         self.identity = identity
         router = ShardRouter(count: settings.shardCount)
@@ -112,7 +113,7 @@ package final class ReplicaManager: Sendable {
             batchSizeMax: settings.messageBytesMax)
         partition.apply(settings)
         partition.withdraw(
-            Fault(.notLeader, "\(partition.name) is on other servers"), state: .elsewhere)
+            Fault(.notLeader, "\(partition.name) is hosted on other servers"), state: .elsewhere)
         return partition
     }
 

@@ -41,7 +41,7 @@ struct ReplicaOpener: Sendable {
     /// Opens the log of one partition, or throws.
     func open(_ partition: Partition, by spec: ReplicaSpec) throws(Fault) {
         guard partition.shard.awaitRelease(of: spec.group) else {
-            throw Fault(.overloaded, "the earlier log of \(partition.name) is still open")
+            throw Fault(.overloaded, "the previous log of \(partition.name) is still open")
         }
         partition.shard.adopt(try openLog((partition, spec)).get())
     }

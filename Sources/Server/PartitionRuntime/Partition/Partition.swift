@@ -222,7 +222,7 @@ public final class Partition: Sendable {
         guard mustWait else { return }
         try await waiter.wait(
             atMost: Self.leadershipWaitMax,
-            orFail: Fault(.notLeader, "\(name) has no leader at the moment"))
+            orFail: Fault(.notLeader, "\(name) currently has no leader"))
     }
 
     /// The offset after the last committed record; readers see the records before it.
@@ -328,7 +328,7 @@ public final class Partition: Sendable {
         guard size + BatchHeader.size <= batchSizeMax else {
             throw Fault(
                 .batchTooLarge,
-                "the record takes \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
+                "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
         }
         if limits.policy.compacts, record.key == nil { throw Fault(BatchError.missingKey(at: 0)) }
         if limits.packsRecords { return try appendAlone(record, trace) }
@@ -395,7 +395,7 @@ public final class Partition: Sendable {
         guard inbox.byteCount == 0 || inbox.byteCount + size <= disk.queueBytesMax else {
             return Fault(
                 .overloaded,
-                "the queue of \(name) is full: \(inbox.byteCount) bytes wait for the disk")
+                "the write queue of \(name) is full: \(inbox.byteCount) bytes are pending")
         }
         return nil
     }
@@ -476,7 +476,7 @@ public final class Partition: Sendable {
         let result = published.withLock { published -> Result<LogSnapshot, Fault> in
             if let snapshot = published.snapshot { return .success(snapshot) }
             return .failure(
-                published.refusal ?? Fault(.internalError, "\(name) has nothing published"))
+                published.refusal ?? Fault(.internalError, "\(name) has no readable snapshot"))
         }
         return try result.get()
     }

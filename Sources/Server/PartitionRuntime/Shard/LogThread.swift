@@ -325,7 +325,7 @@ extension LogThread {
     func absence(of partition: Partition) -> Fault {
         if isStopping { return .stopping }
         return partition.withdrawal
-            ?? Fault(.partitionNotFound, "\(partition.name) is not here")
+            ?? Fault(.partitionNotFound, "\(partition.name) is not on this server")
     }
 
     private func rebuildIndex(of partition: Partition, segment: Offset) {

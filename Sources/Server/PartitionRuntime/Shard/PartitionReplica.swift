@@ -271,7 +271,7 @@ final class PartitionReplica {
     private var failure: FileError? { log.failure ?? journalFailure }
 
     var notLeader: Fault {
-        Fault(.notLeader, "\(partition.name) has another leader, or none at the moment")
+        Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
     }
 
     /// The fault for batches that the log did not take.
@@ -281,21 +281,21 @@ final class PartitionReplica {
         guard case .failed(let cause) = error, !replica.isAlone else {
             return Fault(error, of: partition.name)
         }
-        return Fault(.notLeader, "\(partition.name) gets another leader: \(cause)")
+        return Fault(.notLeader, "the leader of \(partition.name) is stepping down: \(cause)")
     }
 
     func fault(for refusal: ProposalRefusal) -> Fault {
         switch refusal {
         case .storageFailed:
             guard failure == nil, replica.isAlone else { return uncertainty }
-            return Fault(.storageFailed, "\(partition.name): the journal of votes has failed")
+            return Fault(.storageFailed, "\(partition.name): the vote journal has failed")
         case .notLeader, .staleTerm:
             if replica.isDamaged {
                 return Fault(.readOnly(log.recovery.damages), of: partition.name)
             }
             return uncertainty
         case .transferring, .tooMuchUncommitted:
-            return Fault(.overloaded, "\(partition.name) waits for its followers")
+            return Fault(.overloaded, "\(partition.name) is waiting for its followers")
         }
     }
 

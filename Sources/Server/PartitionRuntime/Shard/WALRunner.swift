@@ -33,7 +33,8 @@ struct WALRunner {
         let size = settings.walBytes
         guard WALSettings.isValid(size: size) else {
             throw Fault(
-                .invalidArgument, "a write-ahead log has 4 MiB to 1 GiB, or 0, not \(size) bytes")
+                .invalidArgument,
+                "the write-ahead log size must be 4 MiB to 1 GiB, or 0, not \(size) bytes")
         }
         let folder = disk.directory.wal
         func recover() throws(Fault) -> (recordCount: Int, parked: [String]) {

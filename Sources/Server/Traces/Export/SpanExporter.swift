@@ -87,7 +87,7 @@ public struct SpanExporter: Sendable {
             case .taken(let refused):
                 let refused = min(max(0, refused), batch.count)
                 recorder.count(exported: batch.count - refused, refused: refused)
-                if refused > 0 { onLoss(refused, "the collector has refused them") }
+                if refused > 0 { onLoss(refused, "the collector rejected the spans") }
                 return
             case .refused(let reason): return drop(batch, reason)
             case .busy(let reason, let wanted):
