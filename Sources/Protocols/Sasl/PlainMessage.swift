@@ -12,7 +12,9 @@ public struct PlainMessage: Sendable {
         let fields = message.split(separator: 0, maxSplits: 3, omittingEmptySubsequences: false)
         guard fields.count == 3, !fields[1].isEmpty, !fields[2].isEmpty,
             let user = String(validating: fields[1], as: UTF8.self)
-        else { throw .malformed(expected: "a user and a password, each behind a zero byte") }
+        else {
+            throw .malformed(expected: "a user name and a password, each preceded by a NUL byte")
+        }
         guard fields[0].isEmpty || fields[0] == fields[1] else { throw .otherIdentity }
         self.user = user
         password = Array(fields[2])

@@ -14,7 +14,7 @@ public enum SaslFailure: Error, Equatable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .malformed(let expected): "the message is not \(expected)"
-        case .otherIdentity: "the user to log in as and the one to act as differ"
+        case .otherIdentity: "the authorization identity differs from the authenticated user"
         case .wrongPassword: "wrong password"
         }
     }

@@ -105,7 +105,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let request = request.message
             let operation = try word(request.operation, "operation", Operation.init(kafkaName:))
             let kind = try word(
-                request.resourceType, "type of resource", ResourceKind.init(kafkaName:))
+                request.resourceType, "resource type", ResourceKind.init(kafkaName:))
             let (rules, name) = (admin.accessRules, scope.principalName(request.principal))
             // Administrators are named with a proof, so a name alone is none.
             let decision = rules.decision(

@@ -82,7 +82,8 @@ struct AuthenticationInterceptor: ServerInterceptor {
             try await broker.redeem(ticket: ticket)
         }
         guard let caller else {
-            let fault = Fault(.notAuthenticated, "no server has forwarded this request")
+            let fault = Fault(
+                .notAuthenticated, "the request was not forwarded by a server of this cluster")
             broker.clients.noteRefusal(of: sender, because: fault.message)
             throw fault
         }

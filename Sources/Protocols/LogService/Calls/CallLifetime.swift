@@ -41,7 +41,7 @@ struct CallLifetime: Sendable {
                     switch try await group.next() {
                     case .finished(let value): return value
                     case .ended(let reason): throw fault(for: reason ?? .cancelled)
-                    case nil: throw Fault(.internalError, "a call ended without an outcome")
+                    case nil: throw Fault(.internalError, "the call ended without a result")
                     }
                 } catch  where error is CancellationError || (error as? Fault)?.code == .cancelled {
                     throw fault(for: end.reason ?? .cancelled)
@@ -56,7 +56,7 @@ struct CallLifetime: Sendable {
         if reason == .draining || drain?.hasBegun == true { return .draining }
         // gRPC's timer starts slightly before this deadline is computed, hence the tolerance.
         if let deadline, deadline - .now < .milliseconds(5) {
-            return Fault(.deadlineExceeded, "the call's deadline has passed")
+            return Fault(.deadlineExceeded, "deadline exceeded")
         }
         return .connectionClosing
     }
@@ -76,7 +76,7 @@ extension Fault {
     /// A client that cancelled the call itself never sees this status. Other clients see it when
     /// the server closes their connection because of its age, and must call again.
     static var connectionClosing: Fault {
-        Fault(.shuttingDown, "the server closes this connection; call again over another")
+        Fault(.shuttingDown, "the server is closing this connection; retry on a new connection")
     }
 }
 

@@ -10,13 +10,13 @@ internal import LogAPI
 enum RequestChecks {
     /// Rejects invalid topic names, so that "invalid" and "not found" are different errors.
     static func topicName(_ name: String) throws(Fault) {
-        guard !name.isEmpty else { throw Fault(.invalidArgument, "the topic's name is missing") }
+        guard !name.isEmpty else { throw Fault(.invalidArgument, "the topic name is missing") }
         try TopicName.check(name)
     }
 
     /// Rejects an empty group name.
     static func groupName(_ name: String) throws(Fault) {
-        guard !name.isEmpty else { throw Fault(.invalidArgument, "the group's name is missing") }
+        guard !name.isEmpty else { throw Fault(.invalidArgument, "the group name is missing") }
     }
 
     /// Returns the partition that a request names, for an operation on its topic.

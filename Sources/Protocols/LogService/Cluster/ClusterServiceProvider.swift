@@ -121,7 +121,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             let word = request.message.mode
             guard let mode = ServerMode.allCases.first(where: { $0.word == word }) else {
                 throw Fault(
-                    .invalidArgument, "a server is open, in maintenance or draining, not '\(word)'")
+                    .invalidArgument,
+                    "the server mode must be open, maintenance or draining, not '\(word)'")
             }
             let number = try admin.presentOrRemovedNumber(named: request.message.server)
             try await admin.setMode(mode, ofServer: number)

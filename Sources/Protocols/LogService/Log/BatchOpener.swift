@@ -54,12 +54,13 @@ enum BatchOpener {
     }
 
     private static func fault(_ error: BatchError, _ header: BatchHeader) -> Fault {
-        let message = "the batch at offset \(header.baseOffset.rawValue) cannot be opened: \(error)"
+        let message =
+            "the batch at offset \(header.baseOffset.rawValue) cannot be decompressed: \(error)"
         switch error {
         case .unsupportedCodec, .missingLibrary, .decompression(.overLimit):
             return Fault(
                 .unsupportedCompression, message,
-                hint: "read it with `encoded` and open it in the client")
+                hint: "read it with `encoded` and decompress it in the client")
         default:
             return Fault(.dataLoss, message)
         }
@@ -73,7 +74,7 @@ enum BatchOpener {
         } catch {
             throw Fault(
                 .dataLoss,
-                "the batch at offset \(header.baseOffset.rawValue) is not sound: \(error)")
+                "the batch at offset \(header.baseOffset.rawValue) is invalid: \(error)")
         }
     }
 }

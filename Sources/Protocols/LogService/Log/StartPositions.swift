@@ -38,12 +38,12 @@ struct StartPositions: Sendable {
         self.isolation = try Isolation(isolation)
         let limit = serviceContext.settings.positionsMax
         guard !messages.isEmpty else {
-            throw Fault(.invalidArgument, "the request names no partition")
+            throw Fault(.invalidArgument, "the request specifies no partition")
         }
         guard messages.count <= limit else {
             throw Fault(
                 .invalidArgument,
-                "the request names \(messages.count) partitions, the limit is \(limit)")
+                "the request specifies \(messages.count) partitions, the limit is \(limit)")
         }
         var seen: Set<Cordwood_V1_TopicPartition> = []
         for message in messages {
@@ -52,7 +52,7 @@ struct StartPositions: Sendable {
             guard mayRepeat || seen.insert(name).inserted else {
                 throw Fault(
                     .invalidArgument,
-                    "the request names partition \(name.partition) of \(name.topic) twice")
+                    "the request specifies partition \(name.partition) of \(name.topic) twice")
             }
             positions.append(
                 Position(
@@ -161,11 +161,11 @@ struct StartPositions: Sendable {
         case .latest: return .latest
         case .last(let count):
             guard count >= 0 else {
-                throw Fault(.invalidArgument, "a position \(count) records before the end is none")
+                throw Fault(.invalidArgument, "invalid position: \(count) records before the end")
             }
             return .last(count)
         case nil:
-            throw Fault(.invalidArgument, "a position does not say where to start")
+            throw Fault(.invalidArgument, "the start position is missing")
         }
     }
 }

@@ -54,7 +54,7 @@ final class StreamTarget: @unchecked Sendable {
     func partition(for request: Cordwood_V1_ProduceStreamRequest) throws(Fault) -> Partition {
         if request.hasPartition { last = request.partition }
         guard let last else {
-            throw Fault(.invalidArgument, "the stream's first message names no partition")
+            throw Fault(.invalidArgument, "the stream's first message specifies no partition")
         }
         return try RequestChecks.partition(last, in: scope, for: .write)
     }
@@ -91,7 +91,7 @@ final class StreamTarget: @unchecked Sendable {
             leader = try broker.leader(of: partition, for: metadata)
         } catch {
             // Without details that would mean that no batch of the stream was stored.
-            throw Fault(.notLeader, "\(partition.name) has no leader at the moment").rpcError()
+            throw Fault(.notLeader, "\(partition.name) currently has no leader").rpcError()
         }
         let stream = leader.map(streams.stream)
         known[name] = .some(stream)

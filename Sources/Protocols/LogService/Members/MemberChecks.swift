@@ -23,9 +23,9 @@ enum MemberChecks {
     static let timeoutMax: Int64 = 60_000
 
     static func name(_ text: String) throws(Fault) -> String {
-        guard !text.isEmpty else { throw Fault(.invalidArgument, "the member's name is missing") }
+        guard !text.isEmpty else { throw Fault(.invalidArgument, "the member name is missing") }
         guard text.utf8.count <= nameSizeMax else {
-            throw Fault(.invalidArgument, "a member's name has at most \(nameSizeMax) bytes")
+            throw Fault(.invalidArgument, "a member name can have at most \(nameSizeMax) bytes")
         }
         return text
     }
@@ -37,7 +37,8 @@ enum MemberChecks {
         for text in texts {
             guard let status = ClusterMember.Status(rawValue: text) else {
                 throw Fault(
-                    .invalidArgument, "members are alive, leaving, left or failed, not '\(text)'")
+                    .invalidArgument,
+                    "the member status must be alive, leaving, left or failed, not '\(text)'")
             }
             statuses.append(status)
         }
@@ -47,10 +48,11 @@ enum MemberChecks {
     static func addresses(_ texts: [String]) throws(Fault) -> [String] {
         guard (1...addressesMax).contains(texts.count) else {
             throw Fault(
-                .invalidArgument, "1 to \(addressesMax) addresses are joined, not \(texts.count)")
+                .invalidArgument,
+                "a join requires 1 to \(addressesMax) addresses, not \(texts.count)")
         }
         guard texts.allSatisfy({ $0.utf8.count <= addressSizeMax }) else {
-            throw Fault(.invalidArgument, "an address has at most \(addressSizeMax) bytes")
+            throw Fault(.invalidArgument, "an address can have at most \(addressSizeMax) bytes")
         }
         return texts
     }
@@ -59,7 +61,7 @@ enum MemberChecks {
     static func timeout(_ milliseconds: Int64) throws(Fault) -> Duration? {
         guard (0...timeoutMax).contains(milliseconds) else {
             throw Fault(
-                .invalidArgument, "timeout_ms is 0 to \(timeoutMax), not \(milliseconds)")
+                .invalidArgument, "timeout_ms must be 0 to \(timeoutMax), not \(milliseconds)")
         }
         return milliseconds == 0 ? nil : .milliseconds(milliseconds)
     }
@@ -70,7 +72,7 @@ enum MemberChecks {
         case .use: .use
         case .remove: .remove
         case .unspecified, .UNRECOGNIZED:
-            throw Fault(.invalidArgument, "action is install, use or remove")
+            throw Fault(.invalidArgument, "action must be install, use or remove")
         }
     }
 
@@ -82,12 +84,12 @@ enum MemberChecks {
         guard request.members.count <= queryMembersMax, request.tags.count <= queryTagsMax else {
             throw Fault(
                 .invalidArgument,
-                "a query names at most \(queryMembersMax) members and \(queryTagsMax) tags")
+                "a query can specify at most \(queryMembersMax) members and \(queryTagsMax) tags")
         }
         guard (0...relayFactorMax).contains(Int(request.relayFactor)) else {
             throw Fault(
                 .invalidArgument,
-                "relay_factor is 0 to \(relayFactorMax), not \(request.relayFactor)")
+                "relay_factor must be 0 to \(relayFactorMax), not \(request.relayFactor)")
         }
         return MemberQuery(
             name: request.name, payload: request.payloadBytes, members: request.members,

@@ -212,7 +212,8 @@ struct MemberServiceProvider: Cordwood_V1_MemberService.ServiceProtocol {
             let action = try MemberChecks.action(request.message.action)
             let key = request.message.keyBytes
             guard [16, 24, 32].contains(key.count) else {
-                throw Fault(.invalidArgument, "a key has 16, 24 or 32 bytes, not \(key.count)")
+                throw Fault(
+                    .invalidArgument, "a key must have 16, 24 or 32 bytes, not \(key.count)")
             }
             let outcome = try await gossip.changeKey(action, key)
             var response = Cordwood_V1_ChangeKeyResponse()

@@ -50,7 +50,7 @@ final class DescriptorIndex: Sendable {
                     return Self.notFound("no message \(type)")
                 }
                 return .allExtensionNumbersResponse(.with { $0.baseTypeName = type })
-            case nil: return Self.error(.invalidArgument, "the request asks nothing")
+            case nil: return Self.error(.invalidArgument, "the request is empty")
             }
         }
     }

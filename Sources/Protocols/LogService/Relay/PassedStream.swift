@@ -57,7 +57,7 @@ final class PassedStream<Request: Message, Response: Message>: Sendable {
             } _: { (answer: Response) in
                 let request = self.state.withLock { $0.unanswered.popFirst() }
                 guard let request else {
-                    throw Fault(.unreachable, "\(self.server.name) answers what nobody asked")
+                    throw Fault(.unreachable, "\(self.server.name) sent an unexpected response")
                 }
                 request.complete(.success(answer))
             }

@@ -151,7 +151,7 @@ struct Relay: Sendable {
             isLost = true
             throw drain.hasBegun
                 ? .draining
-                : Fault(.unreachable, "\(server.name) at \(server.grpcAddress) does not answer")
+                : Fault(.unreachable, "\(server.name) at \(server.grpcAddress) is not responding")
         }
     }
 

@@ -36,7 +36,7 @@ final class ServerConnections: Sendable {
                         target: try ServerConnections.target(address),
                         transportSecurity: tls == nil ? .plaintext : .customSecure, config: config))
             } catch {
-                throw Fault(.unreachable, "no connection to \(address) can be made: \(error)")
+                throw Fault(.unreachable, "cannot connect to \(address): \(error)")
             }
         }
     }
@@ -136,7 +136,7 @@ final class ServerConnections: Sendable {
 
     private static func target(_ address: String) throws(Fault) -> any ResolvableTarget {
         guard let parsed = HostPort(address) else {
-            throw Fault(.unreachable, "\"\(address)\" is not an address")
+            throw Fault(.unreachable, "invalid address \"\(address)\"")
         }
         let (host, port) = (parsed.host, Int(parsed.port))
         if host.contains(":") { return .ipv6(address: host, port: port) }

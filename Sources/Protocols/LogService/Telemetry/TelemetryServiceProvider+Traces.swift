@@ -17,7 +17,7 @@ extension TelemetryServiceProvider {
             guard let id = TraceID(request.message.traceID) else {
                 throw Fault(
                     .invalidArgument,
-                    "a trace's id has 32 hexadecimal digits in lower case, not all of them 0")
+                    "a trace id must have 32 lowercase hexadecimal digits, not all zero")
             }
             let (answers, _) = try await serviceContext.askAll(request, context, for: .describe) {
                 (_, broker) async throws -> Cordwood_V1_GetTraceResponse in

@@ -74,13 +74,14 @@ struct TelemetryServiceProvider: Cordwood_V1_TelemetryService.ServiceProtocol {
                 guard wanted == nil || wanted == broker.serverNumber else { return .init() }
                 guard let setLogLevel = serviceContext.settings.setLogLevel else {
                     throw Fault(
-                        .invalidArgument, "the program that runs this server decides about its log")
+                        .invalidArgument,
+                        "logging is controlled by the application that embeds this server")
                 }
                 guard setLogLevel(message.level) else {
                     throw Fault(
                         .invalidArgument,
-                        "there is no log level '\(message.level)': it is trace, debug, info, notice, "
-                            + "warning, error or critical")
+                        "unknown log level '\(message.level)': expected trace, debug, info, "
+                            + "notice, warning, error or critical")
                 }
                 return .with { $0.servers = [Int32(clamping: broker.serverNumber)] }
             }
