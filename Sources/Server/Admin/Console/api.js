@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
 
-const WAIT_MS = 15_000;
+const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 
 /** A request that failed, for people. */
 export class Refusal extends Error {
@@ -11,7 +11,7 @@ export class Refusal extends Error {
     /** Whether it is the same for all requests, so that the frame of the console shows it. */
     this.isShared = status === 0 || status === 401;
     this.title = {
-      403: "You may not see or do this:",
+      403: "Permission denied:",
       404: "Not found:",
     }[status];
   }
@@ -24,10 +24,15 @@ const tell = (refusal) => connection.dispatchEvent(new CustomEvent("change", { d
 /** The refusal for want of a password. The browser asks for one each time, so nothing more is requested then. */
 let locked = null;
 
-/** Sends a request, and returns the JSON of the response. Throws a `Refusal`. */
-export async function ask(path, { method = "GET", body, signal } = {}) {
+/**
+ * Sends a request, and returns the JSON of the response. Throws a `Refusal`.
+ * @param {string} path
+ * @param {{method?: string, body?: object, signal?: AbortSignal, isLogin?: boolean}} options With `isLogin`,
+ *   the request waits for the browser's password prompt, which the user may cancel.
+ */
+export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
-  const timeout = AbortSignal.timeout(WAIT_MS);
+  const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
     response = await fetch(`/api/v1/${path}`, {
@@ -40,9 +45,10 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
     text = await response.text();
   } catch (error) {
     if (signal?.aborted) throw error;
-    const refusal = new Refusal(0, {
-      message: "This server does not answer. The page goes on when it does.",
-    });
+    if (method !== "GET") {
+      throw new Refusal(0, { message: "The server did not respond. The change may have been applied." });
+    }
+    const refusal = new Refusal(0, { message: "The server is not responding. Retrying…" });
     tell(refusal);
     throw refusal;
   }
@@ -50,10 +56,10 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
   try {
     answer = JSON.parse(text || "{}");
   } catch {
-    throw new Refusal(response.status, { message: "The response cannot be read." });
+    throw new Refusal(response.status, { message: "The response is not valid JSON." });
   }
   const refusal = response.ok ? null : new Refusal(response.status, answer.error);
-  if (response.status === 401) locked = refusal;
+  if (response.status === 401 && method === "GET" && !isLogin) locked = refusal;
   tell(locked);
   if (refusal) throw refusal;
   return answer;
@@ -61,19 +67,20 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
 
 /**
  * Does something now and again, until `signal`: `seconds` after it has ended, and never while the page is
- * hidden.
+ * hidden. Returns a function that does it at once, or right after a run that is in progress.
  */
 export function every(seconds, signal, work) {
-  let timer, busy = false;
+  let timer, busy = false, isOutdated = false;
   const run = async () => {
     clearTimeout(timer);
+    isOutdated = busy;
     if (busy || document.hidden || signal.aborted) return;
     busy = true;
     try {
       await work();
     } finally {
       busy = false;
-      if (!signal.aborted) timer = setTimeout(run, seconds * 1000);
+      if (!signal.aborted) timer = setTimeout(run, isOutdated ? 0 : seconds * 1000);
     }
   };
   document.addEventListener("visibilitychange", run, { signal });
@@ -82,16 +89,23 @@ export function every(seconds, signal, work) {
   return run;
 }
 
-/** Asks for something every few seconds and shows it in a part of the page, with its errors. */
-export function follow(part, seconds, signal, path, show) {
+/** Repeats some work every few seconds, and shows its errors in a part of the page. */
+export function poll(part, seconds, signal, work) {
   return every(seconds, signal, async () => {
     try {
-      const answer = await ask(typeof path === "function" ? path() : path, { signal });
-      if (!signal.aborted) show(answer);
+      await work();
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof Refusal)) console.error(error);
       part.fail(error);
     }
+  });
+}
+
+/** Asks for something every few seconds and shows it in a part of the page, with its errors. */
+export function follow(part, seconds, signal, path, show) {
+  return poll(part, seconds, signal, async () => {
+    const answer = await ask(typeof path === "function" ? path() : path, { signal });
+    if (!signal.aborted) show(answer);
   });
 }

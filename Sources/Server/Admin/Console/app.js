@@ -1,24 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame of the console: finds the page for the address, and says if the server does not answer.
 
-import { ask, connection } from "./api.js";
+import { connection, every } from "./api.js";
 import { begin } from "./figures.js";
 import { h, mark, say } from "./dom.js";
 import { overview } from "./overview.js";
 import { topics } from "./topics.js";
 import { topic } from "./topic.js";
-import { group, groups } from "./groups.js";
+import { groups } from "./groups.js";
+import { group } from "./group.js";
+import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
+import { caller, identify, may, needsLogin } from "./session.js";
 
 /** The pages by the first part of the address, without and with a name behind it. */
 const PAGES = {
   "": [overview],
   topics: [topics, topic],
   groups: [groups, group],
+  clients: [clients],
   servers: [servers],
   access: [access],
 };
+
+/** Whether a page needs DESCRIBE on the cluster, and the caller lacks it. */
+const isDenied = (name) => ["clients", "servers"].includes(name) && !may("DESCRIBE");
 
 const view = document.getElementById("view");
 let open = new AbortController();
@@ -34,8 +41,16 @@ function route() {
 }
 
 function nowhere(view) {
-  view.append(h("h1", "There is no such page"), h("p", h("a", { href: "#/" }, "Go to the overview")));
-  return "No such page";
+  view.append(h("h1", "Page not found"), h("p", h("a", { href: "#/" }, "Go to the overview")));
+  return "Page not found";
+}
+
+function denied(view) {
+  view.append(
+    h("h1", "Permission required"),
+    h("p.words", "This page requires the DESCRIBE permission on the cluster."),
+  );
+  return "Permission required";
 }
 
 function show(isFirst) {
@@ -43,8 +58,9 @@ function show(isFirst) {
   open.abort();
   open = new AbortController();
   const { parts: [name, ...rest], query } = route();
-  const page = PAGES[name]?.[rest[0] ? 1 : 0] ?? nowhere;
-  for (const link of document.querySelectorAll("nav a")) {
+  const page = isDenied(name) ? denied : PAGES[name]?.[rest[0] ? 1 : 0] ?? nowhere;
+  for (const link of document.querySelectorAll("header nav a")) {
+    link.hidden = isDenied(link.hash.slice(2));
     mark(link, "aria-current", link.hash === `#/${name}` ? "page" : null);
   }
   view.replaceChildren();
@@ -69,33 +85,35 @@ function searchKey(event) {
   view.querySelector("[type=search]").focus();
 }
 
-let isNamed = false;
+const logIn = (kind) => h("button", { class: kind, onclick: () => location.reload() }, "Log in");
 
-/** Shows the caller's name. The browser has to have asked for a password before, if one is needed. */
-async function sayWho() {
-  isNamed = true;
-  try {
-    const { principal, proof } = await ask("whoami");
-    say(document.getElementById("caller"), proof === "nothing" ? "" : principal);
-  } catch {
-    // The pages say what is wrong.
-    isNamed = false;
+/** The permissions that the page was built for; undefined before the first page. */
+let permissions;
+
+/** Shows the caller's name, and builds the page whenever the permissions that shape it have changed. */
+async function followCaller() {
+  await identify();
+  const name = document.getElementById("caller");
+  if (!needsLogin()) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
+  else if (!name.firstElementChild) name.replaceChildren(logIn("quiet"));
+  if (permissions === undefined) {
+    addEventListener("hashchange", () => show(false));
+    begin();
   }
+  const previous = permissions;
+  permissions = ["DESCRIBE", "DESCRIBE_CONFIGS"].map(may).join();
+  if (permissions !== previous) show(true);
 }
 
 const notice = document.getElementById("connection");
 connection.addEventListener("change", ({ detail: refusal }) => {
   notice.hidden = !refusal;
-  if (!refusal && !isNamed) sayWho();
   if (refusal?.status !== 401) return say(notice, refusal?.message ?? "");
-  const logIn = h("button", { onclick: () => location.reload() }, "Log in");
-  notice.replaceChildren("Log in to see this cluster. ", logIn);
+  notice.replaceChildren("Authentication required. ", logIn());
 });
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault();
   view.focus();
 });
-addEventListener("hashchange", () => show(false));
 addEventListener("keydown", searchKey);
-begin();
-show(true);
+every(10, new AbortController().signal, followCaller);

@@ -2,7 +2,11 @@
 // Makes and changes elements. Strings always become text, never markup.
 
 /** Attributes that elements have unless they are given others. */
-const DEFAULTS = { button: { type: "button" }, input: { autocomplete: "off", spellcheck: "false" } };
+const DEFAULTS = {
+  button: { type: "button" },
+  input: { autocomplete: "off", spellcheck: "false" },
+  textarea: { spellcheck: "false" },
+};
 
 function make(node, classes, content) {
   const hasAttributes = Object.getPrototypeOf(content[0] ?? "") === Object.prototype;
@@ -36,6 +40,18 @@ export const select = (attributes, options) =>
 export const searchField = (label, value) =>
   h("input", { type: "search", placeholder: "Search", "aria-label": label, value });
 
+/** Makes a labelled control, with an optional hint. */
+export const field = (label, input, hint) => h("label", h("span", label), input, hint && h("small", hint));
+
+/** Makes the links to the tabs below a path. Titles are by the last part of the address; "" is the default. */
+export function tabs(path, titles, tab) {
+  const current = Object.hasOwn(titles, tab) ? tab : "";
+  const links = Object.entries(titles).map(([key, title]) =>
+    h("a", { href: `#/${path}${key && `/${key}`}`, "aria-current": key === current && "page" }, title)
+  );
+  return h("nav.tabs", { "aria-label": "Tabs" }, links);
+}
+
 /** Makes an SVG element in the same way. */
 export function svg(name, ...content) {
   const [tag, ...classes] = name.split(".");
@@ -64,6 +80,10 @@ export class Rows {
   items = [];
   #made = new Map();
 
+  /**
+   * @param {HTMLElement} parent
+   * @param {{key: Function, make: Function, change?: Function, step?: number}} options
+   */
   constructor(parent, { key, make, change = () => {}, step = 60 }) {
     Object.assign(this, { parent, key, make, change, step, limit: step });
     this.more = h("button.more", { hidden: true, onclick: () => this.grow() });
@@ -98,7 +118,7 @@ export class Rows {
       this.change(row, item);
     }
     this.more.hidden = items.length <= this.limit;
-    say(this.more, `Show more of ${items.length.toLocaleString("en")}`);
+    say(this.more, `Show more (${items.length.toLocaleString("en")} in total)`);
   }
 
   /** Updates the rows that exist, in their places. */
@@ -114,12 +134,17 @@ export function table(label, ...heads) {
   return { body, node: h("table", { "aria-label": label }, h("thead", h("tr", heads)), body) };
 }
 
+/** Invalid input in a form. */
+export class InputError extends Error {
+  title = "Invalid input:";
+}
+
 /** What a refused or failed request says, with what helps. */
 export function complaint(error) {
   return h(
     "div",
     { class: "complaint", role: "alert" },
-    h("strong", error.title ?? "This did not work:"),
+    h("strong", error.title ?? "Request failed:"),
     " ",
     error.message,
     error.hint && h("p", commands(error.hint)),
@@ -142,7 +167,7 @@ export function copyButton(text, label = "Copy") {
       await navigator.clipboard.writeText(text());
       say(button, "Copied");
     } catch {
-      say(button, "Not allowed");
+      say(button, "Copy failed");
     }
     setTimeout(() => say(button, "Copy"), 1500);
   });
@@ -188,7 +213,9 @@ export class Part {
 
 /**
  * Asks for something in a dialog. `submit` gets the form and may throw a refusal, which is shown. The button
- * works once `ready` says so.
+ * works once `ready` says so. Returns a function that asks `ready` again.
+ * @type {(title: string, content: unknown, action: string, submit: Function,
+ *   options?: {danger?: boolean, ready?: () => boolean}) => () => void}
  */
 export function dialog(title, content, action, submit, { danger = false, ready = () => true } = {}) {
   const trouble = h("div");
@@ -202,19 +229,22 @@ export function dialog(title, content, action, submit, { danger = false, ready =
     h("p.actions", button, h("button", { onclick: () => box.close() }, "Cancel")),
   );
   const box = h("dialog", { "aria-labelledby": "dialog-title", onclose: () => box.remove() }, form);
+  let isSubmitting = false;
   const check = () => {
-    button.disabled = !ready(form);
+    button.disabled = isSubmitting || !ready(form);
   };
   form.addEventListener("input", check);
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (button.disabled) return;
-    button.disabled = true;
+    button.disabled = isSubmitting = true;
+    trouble.replaceChildren();
     try {
       await submit(form);
       box.close();
     } catch (error) {
       trouble.replaceChildren(complaint(error));
+      isSubmitting = false;
       check();
     }
   });
@@ -223,5 +253,12 @@ export function dialog(title, content, action, submit, { danger = false, ready =
   document.body.append(box);
   check();
   box.showModal();
-  form.querySelector("input, select")?.focus();
+  // Without fields, Cancel has the focus, so that a second Enter deletes nothing.
+  (form.querySelector("input, select") ?? button.nextSibling).focus();
+  return check;
+}
+
+/** Asks to confirm a destructive action. */
+export function confirmAction(title, text, action, submit) {
+  dialog(title, h("p", text), action, submit, { danger: true });
 }

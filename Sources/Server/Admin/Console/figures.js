@@ -2,6 +2,8 @@
 // The servers' figures of the last minutes. The servers only count; rates are differences of two polls.
 
 import { ask, every, Refusal } from "./api.js";
+import { listGroups, totalLag } from "./group-lag.js";
+import { may } from "./session.js";
 
 const SECONDS = 2;
 /** The number of polls that are remembered: five minutes. */
@@ -95,6 +97,8 @@ export const live = {
   topics: new Map(),
   groups: new Map(),
 };
+
+export const serverName = (server) => live.servers.get(server)?.figures.name || `server ${server}`;
 
 const changes = new EventTarget();
 let previous = new Map();
@@ -194,25 +198,23 @@ function addTopics(sums) {
   live.recordsOut.set(recordsOut);
 }
 
-function addGroups(servers) {
+function addGroups(lags) {
   const groups = new Map();
-  for (const lag of servers.flatMap((server) => server.groups)) {
-    const group = entry(groups, lag.group, () => ({ ms: 0, records: 0, topics: new Set() }));
+  for (const lag of lags) {
+    const group = entry(groups, lag.group, () => ({ ms: 0, records: 0 }));
     group.ms = Math.max(group.ms, lag.lag_ms);
     group.records += lag.lag_records;
-    group.topics.add(lag.topic);
   }
   for (const name of live.groups.keys()) if (!groups.has(name)) live.groups.delete(name);
   for (const [name, lag] of groups) {
     const group = entry(live.groups, name, () => ({ name, lag: new Track() }));
     group.lag.set(lag.ms);
     group.records = lag.records;
-    group.topics = lag.topics;
   }
 }
 
 /** Takes in the response of a poll. */
-export function take({ servers, missing_servers: missing }, now = Date.now()) {
+export function take({ servers, missing_servers: missing, lags }, now = Date.now()) {
   polls.times[polls.count % KEPT] = now;
   polls.count += 1;
   for (const length of live.lengths.values()) length.fade();
@@ -228,14 +230,31 @@ export function take({ servers, missing_servers: missing }, now = Date.now()) {
     live.half.set(live.lengths.get("produce")?.within(0.5) ?? NaN);
     live.most.set(live.lengths.get("produce")?.within(0.99) ?? NaN);
   }
-  addGroups(servers);
+  addGroups(lags ?? servers.flatMap((server) => server.groups));
+}
+
+/** Describing groups costs more than reading figures, so it may take only this share of the time. */
+const DESCRIBE_SHARE = 0.02;
+let described = { lags: [], validUntil: 0 };
+
+/** The figures for a caller without DESCRIBE on the cluster: only the lag of the caller's groups. */
+async function restrictedFigures() {
+  const start = performance.now();
+  if (start >= described.validUntil) {
+    const { descriptions } = await listGroups(true);
+    described = {
+      lags: descriptions.map(({ group, offsets }) => ({ group: group.name, ...totalLag(offsets) })),
+      validUntil: start + Math.min(30_000, (performance.now() - start) / DESCRIBE_SHARE),
+    };
+  }
+  return { servers: [], missing_servers: [], lags: described.lags };
 }
 
 /** Polls for as long as the page is open. */
 export function begin() {
   every(SECONDS, new AbortController().signal, async () => {
     try {
-      take(await ask("figures"));
+      take(await (may("DESCRIBE") ? ask("figures") : restrictedFigures()));
       live.error = null;
     } catch (error) {
       if (!(error instanceof Refusal)) console.error(error);

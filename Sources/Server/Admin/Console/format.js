@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
 
+import { InputError } from "./dom.js";
+
 const SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const precise = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
@@ -28,9 +30,6 @@ export const number = (value, noun, nouns = `${noun}s`) => `${count(value)} ${va
 
 /** Those of some words that there are, with commas. */
 export const commas = (...words) => words.filter(Boolean).join(", ");
-
-/** The first word for one, the second for any other number. */
-export const either = (value, one, other) => (value === 1 ? one : other);
 
 /** A size: 1.21 GB. */
 export function bytes(value) {
@@ -92,7 +91,7 @@ export function ago(ms) {
 
 /** A setting of a topic for people: "604800000" is 7 days. */
 export function setting(name, value) {
-  if (value === "-1") return "no limit";
+  if (value === "-1") return "unlimited";
   if (!/^\d+$/.test(value)) return value;
   if (name.endsWith(".ms")) return span(Number(value));
   if (name.endsWith("bytes")) {
@@ -125,5 +124,11 @@ export function plain(name, text) {
   const found = /^([\d.]+)\s*([a-z]+)$/i.exec(text.trim());
   const size = found && units[found[2].toLowerCase()];
   if (size) return String(Math.round(Number(found[1]) * size));
-  return /^no limit$/i.test(text.trim()) ? "-1" : text.trim();
+  return /^(unlimited|no limit)$/i.test(text.trim()) ? "-1" : text.trim();
+}
+
+/** Parses an integer. Throws an `InputError` whose message starts with the label. */
+export function integer(label, text) {
+  if (/^-?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InputError(`${label} must be an integer, not "${text}".`);
 }

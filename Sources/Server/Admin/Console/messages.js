@@ -3,9 +3,11 @@
 
 import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
-import { complaint, h, mark, part, say, searchField, select } from "./dom.js";
+import { complaint, h, mark, part, say, select } from "./dom.js";
+import { download } from "./download.js";
 import { Reader } from "./reader.js";
-import { contains, details, RecordList } from "./records.js";
+import { RecordFilter } from "./record-filter.js";
+import { details, RecordList } from "./records.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
@@ -68,15 +70,19 @@ class Messages {
   build(view) {
     const button = (words, act, kind) => h("button", { class: kind, onclick: act }, words);
     this.partition = h("select", { "aria-label": "Partition" });
-    this.from = select({ "aria-label": "Begin" }, {
+    this.from = select({ "aria-label": "Start position" }, {
       latest: "Latest",
-      first: "Oldest",
+      first: "Earliest",
       offset: "At offset",
       time: "At time",
     });
     this.offset = h("input", { type: "number", min: 0, "aria-label": "Offset", hidden: true });
     this.time = h("input", { type: "datetime-local", step: 1, "aria-label": "Time", hidden: true });
-    this.search = searchField("Search records");
+    this.search = new RecordFilter(this.query, () => {
+      this.filter();
+      if (this.reader) this.remember();
+    });
+    this.download = button("Download JSONL", () => download(this.topic, this.shown));
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
@@ -92,7 +98,6 @@ class Messages {
     for (const input of [this.partition, this.offset, this.time]) {
       input.addEventListener("change", () => this.load());
     }
-    this.search.addEventListener("input", () => this.filter());
     this.aside.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     this.list.node.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     view.append(
@@ -102,7 +107,7 @@ class Messages {
         this.from,
         this.offset,
         this.time,
-        this.search,
+        this.search.node,
         this.pause,
         this.tail,
       ),
@@ -115,8 +120,9 @@ class Messages {
         this.searchNewer,
         this.older,
         this.newer,
+        this.download,
       ),
-      h("div.reading", this.list.node, this.aside),
+      h("div.reading", this.list.frame, this.aside),
     );
     this.show();
   }
@@ -216,6 +222,7 @@ class Messages {
     if (this.source) query.set("live", "1");
     else if (this.from.value === "first") query.set("first", "1");
     else if (this.from.value !== "latest") query.set(this.from.value, this[this.from.value].value);
+    this.search.save(query);
     history.replaceState(null, "", `#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
   }
 
@@ -232,11 +239,7 @@ class Messages {
 
   // Search
 
-  get words() {
-    return this.search.value.trim().toLowerCase();
-  }
-
-  /** Shows what contains the words that are searched for. Begins a further search anew. */
+  /** Shows the records that match the filter. Begins a further search anew. */
   filter(options = {}) {
     this.found = [];
     this.scan = null;
@@ -245,30 +248,28 @@ class Messages {
   }
 
   showFound({ end, anchor } = {}) {
-    const { words } = this;
     const { records } = this.kept;
-    this.shown = words
-      ? this.reader.sort([...records.filter((record) => contains(record, words)), ...this.found])
+    this.shown = this.search.isActive
+      ? this.reader.sort([...this.search.apply(records), ...this.found])
       : [...records];
     const removed = anchor ? -this.shown.indexOf(anchor) : 0;
-    this.list.node.hidden = this.shown.length === 0;
+    this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed });
     this.show();
   }
 
-  /** Looks for the words in further records, and keeps only those with them. */
+  /** Reads further records, and keeps only those that match the filter. */
   async searchOn(direction) {
-    const { words } = this;
     this.scan ??= this.reader.copy();
     const { scan } = this, has = direction === "older" ? "hasOlder" : "hasNewer";
     this.isSearching = true;
     await this.try(async () => {
-      for (let seen = 0; seen < SEARCH_MAX && scan[has] && words === this.words && scan === this.scan;) {
+      for (let seen = 0; seen < SEARCH_MAX && scan[has] && scan === this.scan;) {
         const records = await scan[direction](Math.ceil(1000 / scan.places.size));
         seen += records.length;
         if (scan !== this.scan) break;
         this.scanned += records.length;
-        this.found.push(...records.filter((record) => contains(record, words)));
+        this.found.push(...this.search.apply(records));
         this.showFound({ end: false });
       }
     });
@@ -319,7 +320,7 @@ class Messages {
     if (event.data || !this.trouble.firstChild) {
       const message = event.data
         ? JSON.parse(event.data).error.message
-        : "the server does not answer. No record is lost; the list goes on where it was.";
+        : "the server is not responding. The list will resume at its current offsets.";
       this.trouble.replaceChildren(complaint({ title: "Not connected:", message }));
     }
     if (source.readyState === EventSource.CLOSED) this.connect(source);
@@ -355,15 +356,15 @@ class Messages {
   /** Moves the new records to the list, unless it is paused. */
   release() {
     if (this.isPaused || this.held.records.length === 0) return this.show();
-    const { words } = this, fresh = this.held.records, end = this.list.isAtEnd;
+    const fresh = this.held.records, end = this.list.isAtEnd;
     this.held = new Kept();
     this.kept.add(fresh);
-    this.shown.push(...(words ? fresh.filter((record) => contains(record, words)) : fresh));
+    this.shown.push(...this.search.apply(fresh));
     const gone = new Set(this.kept.trim()), before = this.shown.length;
     this.reader.forget(gone, true);
     this.unseen += gone.size;
     if (gone.size > 0) this.shown = this.shown.filter((record) => !gone.has(record));
-    this.list.node.hidden = this.shown.length === 0;
+    this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed: before - this.shown.length });
     this.show();
   }
@@ -402,21 +403,22 @@ class Messages {
 
   /** Brings words and buttons in step with what there is. */
   show() {
-    const { words, reader } = this, isLive = Boolean(this.source);
+    const { reader } = this, isFiltered = this.search.isActive, isLive = Boolean(this.source);
     say(this.tail, isLive ? "Stop" : "Live");
     this.tail.disabled = !this.partitions;
     mark(this.tail, "aria-pressed", String(isLive));
+    this.download.disabled = this.shown.length === 0;
     this.pause.hidden = !isLive;
     say(this.pause, this.isPaused ? "Resume" : "Pause");
     this.counter.hidden = !isLive;
-    const waiting = this.isPaused ? `, ${count(this.held.records.length)} of them after the pause` : "";
+    const waiting = this.isPaused ? `, ${count(this.held.records.length)} buffered` : "";
     const gone = this.unseen ? `, ${count(this.unseen)} no longer shown` : "";
     say(this.counter, `${count(this.received)} received${waiting}${gone}`);
-    this.older.hidden = isLive || Boolean(words) || !reader?.hasOlder;
-    this.newer.hidden = isLive || Boolean(words) || !reader?.hasNewer;
+    this.older.hidden = isLive || isFiltered || !reader?.hasOlder;
+    this.newer.hidden = isLive || isFiltered || !reader?.hasNewer;
     const scan = this.scan ?? reader;
-    this.searchOlder.hidden = isLive || !words || !scan?.hasOlder;
-    this.searchNewer.hidden = isLive || !words || !scan?.hasNewer;
+    this.searchOlder.hidden = isLive || !isFiltered || !scan?.hasOlder;
+    this.searchNewer.hidden = isLive || !isFiltered || !scan?.hasNewer;
     this.searchOlder.disabled = this.searchNewer.disabled = Boolean(this.isSearching);
     // Screen readers would never stop.
     mark(this.status, "aria-live", isLive && "off");
@@ -426,14 +428,14 @@ class Messages {
   /** Says which records there are to see. */
   summary() {
     const { kept: { records }, reader: { places } } = this, first = records[0];
-    if (this.words) {
+    if (this.search.isActive) {
       const matches = number(this.shown.length, "match", "matches");
       return `${matches} in ${number(records.length + this.scanned, "record")}.`;
     }
-    if (!first) return this.source ? "Waiting for records." : "No records here.";
-    if (places.size > 1) return `${number(records.length, "record")} of ${places.size} partitions, by time.`;
+    if (!first) return this.source ? "Waiting for records." : "No records.";
+    if (places.size > 1) return `${number(records.length, "record")} from ${places.size} partitions, by timestamp.`;
     const end = count(places.get(first.partition).end);
-    return `Offsets ${count(first.offset)} to ${count(records.at(-1).offset)} of ${end}.`;
+    return `Offsets ${count(first.offset)} to ${count(records.at(-1).offset)}. End offset: ${end}.`;
   }
 }
 

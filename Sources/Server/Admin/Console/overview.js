@@ -3,11 +3,13 @@
 
 import { follow } from "./api.js";
 import { Division, Meter, Sparkline, TimeChart } from "./charts.js";
-import { live, STAGES, watch } from "./figures.js";
-import { bytes, either, number, short, span } from "./format.js";
+import { live, serverName, STAGES, watch } from "./figures.js";
+import { bytes, number, short, span } from "./format.js";
 import { commands, h, Part, part, Rows, say } from "./dom.js";
 import { load, use } from "./servers.js";
-import { isOwn } from "./topics.js";
+import { groupTable } from "./group-table.js";
+import { may } from "./session.js";
+import { isOwn, topicList } from "./topics.js";
 
 const SHOWN = 6;
 /** Lists keep their order for this many polls, so that nothing jumps away from the pointer. */
@@ -19,19 +21,19 @@ const perSecond = (value) => `${short(value)}/s`;
 export function verdict({ healthy, problems }) {
   const warnings = problems.filter(({ severity }) => severity === "warning").length;
   const errors = problems.length - warnings;
-  if (errors > 0 || !healthy) return errors > 1 ? `${errors} things are wrong` : "One thing is wrong";
+  if (errors > 0 || !healthy) return `Unhealthy: ${number(Math.max(1, errors), "error")}`;
   return warnings > 0 ? `Healthy, with ${number(warnings, "warning")}` : "Healthy";
 }
 
 function details(status) {
   const held = `${number(status.servers, "server")}, ${number(status.partitions, "partition")}.`;
   const lacks = [
-    [status.leaderless_partitions, "without a leader: no records go in or out there."],
-    [status.under_replicated_partitions, "with fewer copies than there should be."],
-  ].filter(([count]) => count > 0).map(([count, what]) => `${number(count, "partition")} ${what}`);
+    [status.leaderless_partitions, "offline partition"],
+    [status.under_replicated_partitions, "under-replicated partition"],
+  ].filter(([count]) => count > 0).map(([count, what]) => `${number(count, what)}.`);
   const restart = status.restart_allowed
-    ? "Any one server can be restarted now."
-    : "Restart no other server now.";
+    ? "It is safe to restart one server."
+    : "Do not restart another server now.";
   return [held, ...lacks, status.servers > 1 ? restart : ""].join(" ");
 }
 
@@ -57,8 +59,8 @@ function health(view, signal) {
 }
 
 function traffic() {
-  const part = new Part("Traffic");
-  const chart = new TimeChart("Records in and out. Arrow keys read older values.", [
+  const part = new Part("Throughput");
+  const chart = new TimeChart("Records in and out. Arrow keys show earlier values.", [
     { name: "in", tone: "in", track: live.recordsIn },
     { name: "out", tone: "out", track: live.recordsOut, down: true },
   ], perSecond);
@@ -66,24 +68,24 @@ function traffic() {
   return [part, () => {
     chart.update();
     const [goesIn, goesOut] = [live.recordsIn.latest, live.recordsOut.latest];
-    const failures = live.failures.latest > 0 ? ` ${perSecond(live.failures.latest)} requests fail.` : "";
-    const words = `${short(goesIn)} records come in each second, and ${short(goesOut)} go out.${failures}`;
-    part.say(Number.isFinite(goesIn) ? words : "Counting…");
+    const failures = live.failures.latest > 0 ? ` Failed requests: ${perSecond(live.failures.latest)}.` : "";
+    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.${failures}`;
+    part.say(Number.isFinite(goesIn) ? words : "Measuring…");
   }];
 }
 
 const REASONS = {
-  queue: ", mostly in the queue",
-  sync: ", mostly for the disk",
-  replicate: ", mostly for copies on other servers",
-  answer: ", mostly for the answer to be sent",
+  queue: ", mostly queueing",
+  sync: ", mostly disk sync",
+  replicate: ", mostly replication",
+  answer: ", mostly sending the response",
 };
 
 function latency() {
-  const part = new Part("Waiting");
-  const chart = new TimeChart("How long producers wait. Arrow keys read older values.", [
-    { name: "99 of 100 within", tone: "most", track: live.most },
-    { name: "half within", tone: "in", track: live.half },
+  const part = new Part("Produce latency");
+  const chart = new TimeChart("Produce latency. Arrow keys show earlier values.", [
+    { name: "p99", tone: "most", track: live.most },
+    { name: "p50", tone: "in", track: live.half },
   ], span);
   const stages = new Division(span);
   part.body.append(chart.node, stages.node);
@@ -91,11 +93,11 @@ function latency() {
     chart.update();
     const means = STAGES.map((name) => [name, live.lengths.get(name)?.mean ?? NaN]);
     stages.node.hidden = !means.some(([, mean]) => mean > 0);
-    stages.set(means);
+    stages.set(means.map(([name, mean]) => [name === "answer" ? "response" : name, mean]));
     const [longest] = means.reduce((one, other) => ((other[1] || 0) > (one[1] || 0) ? other : one));
     const reason = stages.node.hidden ? "" : REASONS[longest];
     const mean = live.lengths.get("produce")?.mean;
-    part.say(mean > 0 ? `A producer waits ${span(mean)}${reason}.` : "Nobody produces just now.");
+    part.say(mean > 0 ? `Mean: ${span(mean)}${reason}.` : "No produce requests.");
   }];
 }
 
@@ -141,8 +143,8 @@ const busiest = () =>
     order: (topic) => topic.in.latest + topic.out.latest,
     value: (topic) => perSecond(topic.in.latest),
     items: () => users((topic) => topic.in.latest + topic.out.latest > 0),
-    some: ({ length }) => `${number(length, "topic")} ${either(length, "has", "have")} traffic.`,
-    none: () => "No topic has traffic.",
+    some: ({ length }) => `${number(length, "active topic")}.`,
+    none: () => "No active topics.",
   });
 
 const slowest = () =>
@@ -153,24 +155,21 @@ const slowest = () =>
     order: (topic) => topic.produce.mean,
     value: (topic) => span(topic.produce.mean),
     items: () => users((topic) => topic.produce.mean > 0),
-    some: () => "The time until a batch is safe.",
-    none: () => "Nobody produces just now.",
+    some: () => "Mean commit latency.",
+    none: () => "No produce requests.",
   });
 
 const lagging = () =>
-  ranking("Groups behind", {
+  ranking("Consumer lag", {
     link: (name) => `#/groups/${part(name)}`,
     tone: "most",
     track: (group) => group.lag,
     order: (group) => group.lag.latest,
     value: (group) => span(group.lag.latest),
     items: () => [...live.groups.values()].filter((group) => group.lag.latest >= 1000),
-    some: ({ length }) =>
-      `${number(length, "group")} ${either(length, "is", "are")} more than a second behind.`,
-    none: () => (live.groups.size ? "All groups keep up." : "No lag is known."),
+    some: ({ length }) => `${number(length, "group")} with a lag over 1 s.`,
+    none: () => (live.groups.size ? "No group has a lag over 1 s." : "No committed offsets."),
   });
-
-const nameOf = (server) => live.servers.get(server)?.figures.name || `server ${server}`;
 
 function machines() {
   const part = new Part("Servers and disks", { class: "wide" });
@@ -178,7 +177,7 @@ function machines() {
   const rows = new Rows(list, {
     key: (server) => server.figures.server,
     make: ({ figures }) => {
-      const row = h("li", h("a", { href: "#/servers" }, nameOf(figures.server)));
+      const row = h("li", h("a", { href: "#/servers" }, serverName(figures.server)));
       Object.assign(row, {
         disk: new Meter(),
         free: h("span"),
@@ -197,7 +196,7 @@ function machines() {
       const isMissing = live.missing.includes(figures.server);
       row.classList.toggle("gone", isMissing);
       row.disk.set(figures);
-      say(row.free, isMissing ? "does not answer" : `${bytes(figures.disk_free_bytes)} free`);
+      say(row.free, isMissing ? "not responding" : `${bytes(figures.disk_free_bytes)} free`);
       row.processor.update(isMissing ? undefined : processor);
       say(row.load, isMissing ? "" : load(processor));
       say(row.memory, isMissing ? "" : use(figures));
@@ -211,15 +210,25 @@ function machines() {
     const servers = [...live.servers.values(), ...unknown];
     rows.show(servers.sort((one, other) => one.figures.server - other.figures.server));
     const tight = servers.map(({ figures }) => figures).filter(({ disk }) => disk && disk !== "ok");
-    const silent = live.missing.length ? `Without an answer: ${live.missing.map(nameOf).join(", ")}. ` : "";
+    const silent = live.missing.length ? `Not responding: ${live.missing.map(serverName).join(", ")}. ` : "";
     const room = tight.length
-      ? `Little room on ${tight.map(({ name }) => name).join(", ")}.`
-      : "The disks have room.";
+      ? `Low disk space on ${tight.map(({ name }) => name).join(", ")}.`
+      : "Disk space is sufficient.";
     part.say(`${silent}${room}`);
   }];
 }
 
+/** The first page for a caller without DESCRIBE on the cluster. */
+function restrictedOverview(view, signal) {
+  const intro = new Part("Overview", { class: "page intro" });
+  intro.heading.replaceWith(h("h1", "Overview"));
+  intro.say("The topics and consumer groups that you have access to.");
+  view.append(intro.node, groupTable(signal), topicList(new Part("Topics"), signal));
+  return "Overview";
+}
+
 export function overview(view, { signal }) {
+  if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
   const parts = [traffic(), latency(), busiest(), slowest(), lagging(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));

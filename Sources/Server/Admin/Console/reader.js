@@ -40,13 +40,8 @@ export class Reader {
     );
     const place = this.places.get(partition);
     place.end = answer.high_watermark;
-    for (const record of answer.records) this.#label(record, partition);
+    for (const record of answer.records) record.partition = partition;
     return answer;
-  }
-
-  #label(record, partition) {
-    record.partition = partition;
-    record.several = this.places.size > 1;
   }
 
   /** Reads each partition, and puts the records in order. */
@@ -116,7 +111,7 @@ export class Reader {
       this.places.set(partition, place = { first: records[0]?.offset ?? next, next: -1, start: 0, end });
     }
     const fresh = records.filter((record) => record.offset >= place.next);
-    for (const record of fresh) this.#label(record, partition);
+    for (const record of fresh) record.partition = partition;
     place.next = Math.max(place.next, next);
     place.end = end;
     return fresh;

@@ -3,27 +3,19 @@
 
 import { bytes, count, time } from "./format.js";
 import { copyButton, h, mark, say } from "./dom.js";
+import { decode, lenient, validText } from "./encoding.js";
 
 /** The bytes of a row that are looked at. */
 const PREVIEW_BYTES = 240;
 /** The bytes of a value that are written into the page. A copy has all. */
 const SHOWN_BYTES = 200_000, HEX_BYTES = 16_384;
 
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
 const CONTROLS = /[\u0000-\u0008\u000e-\u001f\u007f]/;
-
-/** The bytes that base64 stands for. */
-export const decode = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 
 /** The text that bytes are, or undefined. */
 function text(content) {
-  try {
-    const found = strict.decode(content);
-    return CONTROLS.test(found) ? undefined : found;
-  } catch {
-    return undefined;
-  }
+  const found = validText(content);
+  return CONTROLS.test(found ?? "") ? undefined : found;
 }
 
 /** Bytes as hexadecimal digits. */
@@ -31,7 +23,7 @@ export const hex = (content) => Array.from(content, (byte) => byte.toString(16).
 
 /** The beginning of some bytes on one line, and whether they are text. */
 function preview(base64) {
-  if (base64 === undefined) return { words: "none", kind: "none" };
+  if (base64 === undefined) return { words: "null", kind: "none" };
   const content = decode(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
   // The cut may be within a character.
   for (let cut = 0; cut < 4; cut += 1) {
@@ -41,15 +33,6 @@ function preview(base64) {
     }
   }
   return { words: hex(content.subarray(0, 40)), kind: "hex" };
-}
-
-/** Whether key, value or a header contain the words. They are in lower case. */
-export function contains(record, words) {
-  const fields = [record.value, record.key, ...record.headers.map((header) => header.value)];
-  const texts = fields.filter((field) => field !== undefined).map((field) => lenient.decode(decode(field)));
-  return [...texts, ...record.headers.map((header) => header.name)].some((text) =>
-    text.toLowerCase().includes(words)
-  );
 }
 
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\],]|[^\s"{}[\],:]+/g;
@@ -112,7 +95,7 @@ function reading(label, base64, absent) {
     buttons.forEach((button) => mark(button, "aria-pressed", button.textContent === name));
     pre.replaceChildren(...views[name]());
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
-    say(rest, content.length > limit ? `The first ${bytes(limit)} of ${bytes(content.length)}.` : "");
+    say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
   };
   show(views.JSON ? "JSON" : found === undefined ? "Hex" : "Text");
   return h(
@@ -143,10 +126,10 @@ export function details(record, close) {
     h(
       "p.words",
       `Partition ${record.partition}, `,
-      record.timestamp_ms === undefined ? "without a time" : time(record.timestamp_ms),
+      record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
-    reading("Value", record.value, "None. In a compacted topic, this deletes the key."),
-    reading("Key", record.key, "None."),
+    reading("Value", record.value, "Null (tombstone). In a compacted topic, this deletes the key."),
+    reading("Key", record.key, "Null."),
     h(
       "section",
       h("h3", "Headers"),
@@ -169,6 +152,13 @@ export class RecordList {
       "div",
       { class: "records", role: "listbox", tabindex: 0, "aria-label": "Records" },
       this.space,
+    );
+    const headings = ["Timestamp", "Partition", "Offset"].map((title) => h("span", title));
+    this.frame = h(
+      "div",
+      { hidden: true },
+      h("div.headings", headings, h("span.key", "Key"), h("span.value", "Value")),
+      this.node,
     );
     this.node.addEventListener("scroll", () => this.draw(), { passive: true });
     this.node.addEventListener("keydown", (event) => this.#key(event));
@@ -251,6 +241,7 @@ export class RecordList {
       "div",
       { role: "option", id: `record-${this.#made += 1}` },
       h("time"),
+      h("span"),
       h("b"),
       h("span.key"),
       h("span.value"),
@@ -261,9 +252,10 @@ export class RecordList {
 
   #fill(row, record) {
     row.record = record;
-    const [at, place, key, value] = row.children;
+    const [at, partition, offset, key, value] = row.children;
     say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
-    say(place, record.several ? `${record.partition}: ${record.offset}` : record.offset);
+    say(partition, record.partition);
+    say(offset, record.offset);
     for (const [cell, content] of [[key, record.key], [value, record.value]]) {
       const { words, kind } = preview(content);
       say(cell, words);

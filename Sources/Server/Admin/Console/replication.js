@@ -8,6 +8,8 @@ import { h, mark, Part, part, Rows, say, svg } from "./dom.js";
 import { isOwn } from "./topics.js";
 
 const WIDTH = 520, HEIGHT = 300;
+/** Leaves room for the labels of the outer servers. */
+const VIEW_BOX = `0 -22 ${WIDTH} ${HEIGHT + 30}`;
 
 /** The servers as cut logs, and an arrow from each leader to its followers. */
 class Picture {
@@ -20,7 +22,7 @@ class Picture {
     this.nodes = svg("g");
     this.node = svg(
       "svg",
-      { class: "replication", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": "Replication" },
+      { class: "replication", viewBox: VIEW_BOX, role: "img", "aria-label": "Replication" },
       svg(
         "defs",
         ["good", "behind", "away"].map((tone) =>
@@ -86,13 +88,17 @@ class Picture {
   #drawServer(server, [x, y], leads) {
     let made = this.#nodes.get(server.number);
     if (!made) {
-      made = { rings: svg("g"), name: svg("text", { y: 46 }), leads: svg("text", { y: 61, class: "small" }) };
+      made = { rings: svg("g"), name: svg("text"), leads: svg("text.small") };
       made.node = svg("g", made.rings, made.name, made.leads);
       this.#nodes.set(server.number, made);
       this.nodes.append(made.node);
     }
     mark(made.node, "transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
     mark(made.node, "class", server.state === "connected" ? "log" : "log away");
+    // Labels face away from the arrows.
+    const top = y < HEIGHT / 3 ? -51 : 46;
+    mark(made.name, "y", top);
+    mark(made.leads, "y", top + 15);
     // A ring for each partition that it leads here, as far as there is room.
     const rings = Math.min(7, Math.max(1, leads));
     if (made.rings.childElementCount !== rings + 1) {
@@ -109,7 +115,7 @@ class Picture {
     say(made.name, server.name);
     say(
       made.leads,
-      server.state === "connected" ? `leads ${count(leads)}` : server.state,
+      server.state === "connected" ? number(leads, "leader") : server.state,
     );
   }
 
@@ -135,7 +141,7 @@ class Picture {
     const [x, y] = at(length / 2, bend + 12 + 26 * Math.abs(uy)).split(" ");
     mark(text, "x", x);
     mark(text, "y", y);
-    say(text, isAway || lag > 1000 ? `${short(lag)} behind` : "");
+    say(text, isAway || lag > 1000 ? `lag ${short(lag)}` : "");
   }
 }
 
@@ -145,10 +151,10 @@ function replicaRow({ partition }) {
 }
 
 function changeReplicas(row, { replicas }, name) {
-  const text = replicas.map(({ server, role, lag_records: lag }) => {
+  const text = replicas.map(({ server, role, lag_records: lag, in_sync: isInSync }) => {
     if (role === "leader") return name(server);
-    const state = lag > 0 ? `${short(lag)} behind` : "has all";
-    return commas(`${name(server)} ${state}`, role === "learner" && "being built");
+    const state = lag > 0 ? `lag ${short(lag)}` : isInSync ? "in sync" : "out of sync";
+    return commas(`${name(server)} ${state}`, role === "learner" && "learner");
   });
   if (row.told === text.join()) return;
   row.told = text.join();
@@ -177,7 +183,7 @@ export function replication(view, signal, query, state) {
     make: replicaRow,
     change: (row, partition) => changeReplicas(row, partition, name),
   });
-  content.heading.after(h("label.choice", "of the topic", input, names));
+  content.heading.after(h("label.choice", "of topic", input, names));
   content.body.append(h("div.two", picture.node, h("div", body, rows.more)));
   view.append(content.node);
   const refresh = follow(
@@ -199,10 +205,10 @@ export function replication(view, signal, query, state) {
     );
     const late = followers.filter((replica) => !replica.in_sync);
     const places = [...new Set(late.map(({ server }) => name(server)))].join(", ");
-    let words = "All followers keep up with their leaders.";
-    if (followers.length === 0) words = "There is one copy of each partition.";
+    let words = "All replicas are in sync.";
+    if (followers.length === 0) words = "Replication factor: 1.";
     if (late.length) {
-      words = `${count(late.length)} of ${number(followers.length, "copy", "copies")} behind, on ${places}.`;
+      words = `${count(late.length)} of ${number(followers.length, "follower")} out of sync, on ${places}.`;
     }
     content.say(words);
     mark(picture.node, "aria-label", words);

@@ -4,19 +4,19 @@
 import { ask, follow } from "./api.js";
 import { Meter, Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { ago, bytes, commas, count, number, rough, short } from "./format.js";
+import { bytes, commas, count, number, rough, short } from "./format.js";
 import { h, Part, Rows, say } from "./dom.js";
 import { interesting, replication } from "./replication.js";
 
 /** The states of servers, in words. */
-const STATES = { connected: "up", silent: "connected, but does not answer", down: "down" };
-const MODES = { maintenance: "in maintenance", draining: "being emptied" };
+const STATES = { connected: "online", silent: "connected, not responding", down: "down" };
+const MODES = { maintenance: "in maintenance", draining: "draining" };
 
 /** How busy a server is, in words. */
 export const load = (processor) =>
-  processor.latest >= 0 ? `${Math.round(processor.latest)} % of a processor` : "";
+  processor.latest >= 0 ? `CPU ${Math.round(processor.latest)}%` : "";
 export const use = (figures) =>
-  `${bytes(figures.memory_bytes)} memory, ${number(figures.connections, "client")}`;
+  `${bytes(figures.memory_bytes)} memory, ${number(figures.connections, "connection")}`;
 
 function serverRow({ number: id }) {
   const row = h("li");
@@ -47,15 +47,15 @@ function serverRow({ number: id }) {
 function changeServer(row, server) {
   const own = live.servers.get(server.number), figures = own?.figures, isUp = server.state === "connected";
   say(row.name, server.name);
-  const age = isUp && figures && `for ${rough(figures.uptime_ms)}`;
+  const age = isUp && figures && `uptime ${rough(figures.uptime_ms)}`;
   say(row.state, commas(STATES[server.state] ?? server.state, MODES[server.mode], age));
   row.dataset.state = !isUp ? "error" : server.mode === "open" ? "good" : "warning";
   row.disk.set(server);
-  say(row.room, isUp ? `${bytes(server.disk_free_bytes)} free` : "disk unknown");
+  say(row.room, isUp ? `${bytes(server.disk_free_bytes)} free` : "disk usage unknown");
   row.line.update(isUp ? own?.requests : undefined);
   say(row.load, isUp && own?.requests.latest >= 0 ? `${short(own.requests.latest)} requests/s` : "–");
   say(row.use, isUp && figures ? commas(load(own.processor), use(figures)) : "");
-  say(row.leads, `leads ${count(server.leaders)} of ${number(server.replicas, "partition")}`);
+  say(row.leads, commas(number(server.leaders, "leader"), number(server.replicas, "replica")));
   say(row.place, commas(server.grpc_address, server.rack && `rack ${server.rack}`, server.version));
 }
 
@@ -69,7 +69,7 @@ function gossip(view, signal) {
   follow(content, 5, signal, "members", ({ members, gossip: own }) => {
     const alive = members.filter(({ status }) => status === "alive").length;
     const safety = own.encrypted ? "encrypted" : "not encrypted";
-    const health = own.health_score > 0 ? ` This server hears others late (${own.health_score} of 7).` : "";
+    const health = own.health_score > 0 ? ` Local health is degraded (score ${own.health_score} of 7).` : "";
     const words = `${count(alive)} of ${number(members.length, "member")} alive, ${safety}.${health}`;
     content.say(own.state === "running" ? words : `Gossip is ${own.state}. ${own.detail}`);
     list.replaceChildren(
@@ -78,7 +78,7 @@ function gossip(view, signal) {
           "li",
           { "data-state": GOSSIP[member.status] ?? "" },
           h("b", member.name),
-          ` ${member.status} since ${ago(member.since_ms).replace(" ago", "")}`,
+          ` ${member.status} for ${rough(Math.max(0, Date.now() - member.since_ms))}`,
           h("small", `${member.address}${member.is_server ? "" : ", not a server"}`),
         )
       ),
@@ -98,8 +98,7 @@ export function servers(view, { signal, query }) {
     state.servers = found;
     rows.show(found);
     const up = found.filter((server) => server.state === "connected").length;
-    const all = up === 1 ? "One server, and it is up." : `All ${count(up)} servers are up.`;
-    content.say(up === found.length ? all : `${count(up)} of ${number(found.length, "server")} up.`);
+    content.say(`${count(up)} of ${number(found.length, "server")} up.`);
     picture?.draw();
   });
   watch(signal, () => rows.refresh());

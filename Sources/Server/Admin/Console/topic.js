@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// One topic: what its partitions hold and when that goes, its records, its settings.
+// One topic: its partitions, records, segments and settings.
 
 import { ask, follow } from "./api.js";
-import { TimeChart } from "./charts.js";
-import { live, Track, watch } from "./figures.js";
-import { ago, bytes, count, number, plain, rough, setting, short, span } from "./format.js";
-import { dialog, h, mark, Part, part, Rows, say, table } from "./dom.js";
+import { ago, bytes, count, number, rough } from "./format.js";
+import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
-import { DESCRIPTIONS } from "./topic-settings.js";
-import { field } from "./topics.js";
+import { partitions } from "./partitions.js";
+import { produce } from "./produce.js";
+import { settings, topicSettings } from "./settings.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -18,10 +17,10 @@ function remove(name) {
   dialog(
     `Delete ${name}`,
     [
-      h("p", "All its records are gone at once, on all servers, and nothing brings them back."),
-      field(`Type the name of the topic: ${name}`, typed),
+      h("p", "This permanently deletes the topic and all its records on all servers."),
+      field(`Type ${name} to confirm`, typed),
     ],
-    "Delete the topic",
+    "Delete topic",
     async () => {
       await ask(`topics/${part(name)}`, { method: "DELETE" });
       location.hash = "#/topics";
@@ -33,9 +32,9 @@ function remove(name) {
 /** When retention removes a segment, in words. */
 function removal({ removal_time_ms: at, bytes_until_removal: room }) {
   const ways = [];
-  if (at !== undefined) ways.push(at <= Date.now() ? "any moment" : `in ${rough(at - Date.now())}`);
-  if (room !== undefined) ways.push(room === 0 ? "any moment" : `after another ${bytes(room)}`);
-  return ways.length ? `goes ${ways.join(" or ")}` : "";
+  if (at !== undefined) ways.push(at <= Date.now() ? "now" : `in ${rough(at - Date.now())}`);
+  if (room !== undefined) ways.push(room === 0 ? "now" : `after another ${bytes(room)}`);
+  return ways.length ? `expires ${ways.join(" or ")}` : "";
 }
 
 /** Joins the smallest neighbours, until few enough are left. */
@@ -59,10 +58,10 @@ function pieces(segments) {
 
 function describe(segment, isLast) {
   const held = segment.end_offset > segment.base_offset
-    ? `${count(segment.base_offset)} to ${count(segment.end_offset - 1)}`
-    : "no records yet";
+    ? `offsets ${count(segment.base_offset)} to ${count(segment.end_offset - 1)}`
+    : "empty";
   return [
-    segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "being written" : "",
+    segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "active" : "",
     held,
     segment.cleaned && "compacted",
     bytes(segment.size_bytes),
@@ -135,40 +134,31 @@ class Segments {
 
 const sum = (items, value) => items.reduce((total, item) => total + value(item), 0);
 const size = ({ segments }) => sum(segments, (segment) => segment.size_bytes);
-const held = (partition) => partition.high_watermark - partition.log_start_offset;
 
-/** The traffic of a topic, in words. */
-function flow(topic) {
-  if (topic.in.latest + topic.out.latest === 0) return "Nothing goes in or out just now.";
-  const wait = topic.produce.mean > 0 ? ` A batch is safe after ${span(topic.produce.mean)}.` : "";
-  return `${short(topic.in.latest)} records come in each second, ${short(topic.out.latest)} go out.${wait}`;
-}
-
-/** How much a topic holds, and when the first of it goes. */
+/** The segments of a topic, and when the first expires. */
 function contents(partitions) {
   const times = partitions.flatMap(({ segments }) =>
     segments.map((segment) => segment.removal_time_ms ?? Infinity)
   );
   const wait = times.reduce((one, other) => Math.min(one, other), Infinity) - Date.now();
-  const goes = wait > 0 ? `The oldest go in ${rough(wait)}.` : "The oldest go any moment.";
-  const amount = `${number(sum(partitions, held), "record")} in ${bytes(sum(partitions, size))}.`;
-  return `${amount} ${wait === Infinity ? "No record goes because of its age." : goes}`;
+  const amount = `${number(times.length, "segment")}, ${bytes(sum(partitions, size))}.`;
+  if (wait === Infinity) return amount;
+  return `${amount} The oldest segment expires ${wait > 0 ? `in ${rough(wait)}` : "now"}.`;
 }
 
 function partitionRow({ partition }) {
   const row = h("li");
   Object.assign(row, {
-    leader: h("span"),
     held: h("p.held"),
     told: h("p", { class: "told", "aria-live": "off" }),
   });
   row.segments = new Segments((words) => say(row.told, words));
-  row.append(h("h3", `${partition}`, row.leader), h("div", row.segments.node, row.told), row.held);
+  row.append(h("h3", `Partition ${partition}`), h("div", row.segments.node, row.told), row.held);
   return row;
 }
 
-function partitions(view, name, signal) {
-  const content = new Part("Partitions", { class: "page tab" });
+function segments(view, name, signal) {
+  const content = new Part("Segments", { class: "page tab" });
   const list = h("ol.partitions");
   let largest = 0;
   const rows = new Rows(list, {
@@ -176,156 +166,45 @@ function partitions(view, name, signal) {
     step: 30,
     make: partitionRow,
     change: (row, partition) => {
-      const { leader } = partition;
-      say(row.leader, leader ? live.servers.get(leader)?.figures.name ?? `server ${leader}` : "no leader");
-      say(row.held, `${short(held(partition))} records, ${bytes(size(partition))}`);
+      say(row.held, `${number(partition.segments.length, "segment")}, ${bytes(size(partition))}`);
       row.segments.show(partition, largest);
     },
   });
   const legend = h(
     "p.legend",
-    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"],
+    [["open", "active"], ["kept", "retained"], ["later", "expires later"], ["soon", "expires within a day"],
       ["cleaned", "compacted"]].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
-
-  const traffic = new Part("Traffic");
-  const none = { in: new Track(), out: new Track() };
-  const own = live.topics.get(name) ?? none;
-  const chart = new TimeChart(`Records in and out of ${name}. Arrow keys read older values.`, [
-    { name: "in", tone: "in", track: own.in },
-    { name: "out", tone: "out", track: own.out, down: true },
-  ], (value) => `${short(value)}/s`);
-  traffic.body.append(chart.node);
-  view.append(content.node, traffic.node);
+  view.append(content.node);
   let total = 0;
   ask(`topics/${part(name)}`, { signal }).then(({ topic }) => total = topic.partition_count).catch(() => {});
   follow(content, 5, signal, `topics/${part(name)}/storage`, ({ partitions: found }) => {
     largest = Math.max(...found.map(size), 0);
     rows.show(found);
     const missing = total - found.length;
-    const silence = missing > 0 ? ` ${number(missing, "partition")} without an answer.` : "";
+    const silence = missing > 0 ? ` ${number(missing, "partition")} unavailable.` : "";
     content.say(contents(found) + silence);
   });
-  watch(signal, () => {
-    const topic = live.topics.get(name);
-    if (live.error) return traffic.fail(live.error);
-    if (topic) { for (const line of chart.lines) line.track = topic[line.tone]; }
-    chart.update();
-    traffic.say(topic ? flow(topic) : "Counting…");
-  });
 }
 
-/** How to write settings, by the end of their names. */
-const EXAMPLES = {
-  ms: "Such as 12 h or 7 d.",
-  bytes: "Such as 64 MiB.",
-  replicas: "2 tolerates no stop: a partition takes no records while either server is down.",
-};
-
-function settings(view, name, signal) {
-  const content = new Part("Settings", { class: "page tab" });
-  const list = table(
-    "Settings",
-    h("th", "Setting"),
-    h("th", "Value"),
-    h("th.number", h("span.unseen", "Change")),
-  );
-  content.body.append(list.node);
-  view.append(content.node);
-  const show = ({ topic }) => {
-    const own = topic.settings.filter((each) => each.is_set).length;
-    list.node.hidden = topic.settings.length === 0;
-    content.say(
-      topic.settings.length
-        ? `${number(own, "setting")} of its own. The others are the server's defaults.`
-        : "You may not see the settings. That needs DESCRIBE_CONFIGS access to the topic.",
-    );
-    list.body.replaceChildren(
-      ...topic.settings.map((each) =>
-        h(
-          "tr",
-          h("th", { scope: "row" }, h("code", each.name), h("small", DESCRIPTIONS[each.name])),
-          h(
-            "td",
-            h("span", { class: each.is_set ? "own" : "default" }, setting(each.name, each.value)),
-            !each.is_set && h("small", "default"),
-          ),
-          h(
-            "td.number",
-            h("button", {
-              class: "quiet",
-              "aria-label": `Change ${each.name}`,
-              onclick: () => change(each),
-            }, "Change"),
-          ),
-        )
-      ),
-    );
-  };
-  const change = (each) => {
-    const input = h("input", {
-      name: "value",
-      value: setting(each.name, each.value),
-    });
-    const reset = h("input", {
-      type: "checkbox",
-      name: "reset",
-      onchange: () => {
-        input.disabled = reset.checked;
-      },
-    });
-    dialog(
-      each.name,
-      [
-        h("p", DESCRIPTIONS[each.name]),
-        field("Value", input, EXAMPLES[/[^.]*$/.exec(each.name)[0]]),
-        each.is_set && h("label.check", reset, "Use the server's default again"),
-      ],
-      "Save",
-      async () => {
-        const body = reset.checked
-          ? { reset: [each.name] }
-          : { set: { [each.name]: plain(each.name, input.value) } };
-        show(await ask(`topics/${part(name)}`, { method: "PATCH", body }));
-      },
-      { ready: () => reset.checked || input.value.trim() !== "" },
-    );
-  };
-  let told = "";
-  follow(content, 15, signal, `topics/${part(name)}`, (answer) => {
-    const text = JSON.stringify(answer.topic);
-    if (text !== told || !content.trouble.hidden) show(answer);
-    told = text;
-  });
-}
-
-const TABS = {
-  "": ["Partitions", partitions],
-  messages: ["Messages", messages],
-  settings: ["Settings", settings],
-};
+const TITLES = { "": "Partitions", messages: "Records", segments: "Segments", settings: "Settings" };
 
 export function topic(view, { signal, name, tab, query }) {
-  const [title, show] = TABS[Object.hasOwn(TABS, tab) ? tab : ""];
-  view.append(
-    h(
-      "div.title",
-      h("h1", name),
-      h("button.quiet.danger", { onclick: () => remove(name) }, "Delete"),
-    ),
-    h(
-      "nav",
-      { class: "tabs", "aria-label": `Pages of ${name}` },
-      Object.entries(TABS).map(([key, [words, made]]) =>
-        h(
-          "a",
-          { href: `#/topics/${part(name)}${key && `/${key}`}`, "aria-current": made === show && "page" },
-          words,
-        )
-      ),
-    ),
-  );
-  show(view, name, signal, query);
-  return tab ? `${title} of ${name}` : name;
+  const path = `topics/${part(name)}`, notice = h("p.notice", { role: "status" });
+  const onProduced = (partition, offset) =>
+    notice.replaceChildren(
+      `Produced to partition ${partition} at offset ${count(offset)}. `,
+      h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
+    );
+  const buttons = [
+    h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
+    h("button.danger", { onclick: () => remove(name) }, "Delete"),
+  ];
+  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
+  if (tab === "messages") messages(view, name, signal, query);
+  else if (tab === "segments") segments(view, name, signal);
+  else if (tab === "settings") view.append(settings(path, topicSettings, signal));
+  else partitions(view, name, signal);
+  return tab && Object.hasOwn(TITLES, tab) ? `${TITLES[tab]} of ${name}` : name;
 }

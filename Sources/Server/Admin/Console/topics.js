@@ -4,8 +4,9 @@
 import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { count, number, short } from "./format.js";
-import { dialog, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { bytes, count, number, short } from "./format.js";
+import { dialog, field, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
 export const isOwn = (name) => name.startsWith("__cordwood");
@@ -14,9 +15,15 @@ const byName = (one, other) => (one.name < other.name ? -1 : 1);
 const byTraffic = (way) => (one, other) =>
   (live.topics.get(other.name)?.[way].latest || 0) - (live.topics.get(one.name)?.[way].latest || 0) ||
   byName(one, other);
-const ORDERS = { name: byName, in: byTraffic("in"), out: byTraffic("out") };
-
-export const field = (label, input, hint) => h("label", h("span", label), input, hint && h("small", hint));
+const byStatistic = (name) => (one, other) =>
+  other.statistics[name] - one.statistics[name] || byName(one, other);
+const ORDERS = {
+  name: byName,
+  records: byStatistic("records"),
+  size: byStatistic("size_bytes"),
+  in: byTraffic("in"),
+  out: byTraffic("out"),
+};
 
 function create() {
   const name = h("input", { name: "name", required: true, maxlength: 249 });
@@ -25,21 +32,21 @@ function create() {
     type: "number",
     min: 1,
     max: 1024,
-    placeholder: "the server's default",
+    placeholder: "default",
   });
   const retention = select({ name: "retention" }, {
-    "": "the server's default",
+    "": "default",
     86400000: "1 day",
     604800000: "7 days",
     2592000000: "30 days",
-    [-1]: "for ever",
+    [-1]: "unlimited",
   });
   dialog(
     "Create a topic",
     [
       field("Name", name, "Letters, digits, dots, hyphens and underscores."),
-      field("Partitions", partitions, "Records with the same key stay in order in one of them."),
-      field("Keep records", retention),
+      field("Partitions", partitions, "Records are ordered within a partition."),
+      field("Retention", retention),
     ],
     "Create",
     async () => {
@@ -64,17 +71,30 @@ function topicRow(topic) {
   );
   Object.assign(row, {
     count: h("td.number.extra"),
+    replicas: h("td.number.extra"),
+    records: h("td.number"),
+    size: h("td.number"),
+    problems: h("small.bad"),
     line: new Sparkline("in"),
-    in: h("td.number"),
-    out: h("td.number.extra"),
+    in: h("td.number.traffic"),
+    out: h("td.number.traffic"),
   });
-  row.append(row.count, h("td.picture", row.line.node), row.in, row.out);
+  row.firstChild.append(row.problems);
+  const history = h("td.picture.traffic", row.line.node);
+  row.append(row.count, row.replicas, row.records, row.size, history, row.in, row.out);
   return row;
 }
 
 function changeRow(row, topic) {
   const traffic = live.topics.get(topic.name);
   say(row.count, count(topic.partition_count));
+  const { statistics } = topic;
+  const { under_replicated_partitions: lagging, unreachable_partitions: missing } = statistics;
+  say(row.replicas, statistics.replicas);
+  say(row.records, `${missing ? "≥ " : ""}${count(statistics.records)}`);
+  say(row.size, `${missing ? "≥ " : ""}${bytes(statistics.size_bytes)}`);
+  if (missing) say(row.problems, number(missing, "unreachable partition"));
+  else say(row.problems, lagging ? number(lagging, "under-replicated partition") : "");
   say(row.in, traffic ? `${short(traffic.in.latest)}/s` : "–");
   say(row.out, traffic ? `${short(traffic.out.latest)}/s` : "–");
   // Most topics of many are idle; their line needs no work.
@@ -84,10 +104,10 @@ function changeRow(row, topic) {
   row.classList.toggle("idle", row.wasIdle && !traffic?.out.latest);
 }
 
-export function topics(view, { signal, query }) {
+/** Fills a part with the list of topics. With a query, the search text is kept in the address. */
+export function topicList(content, signal, query) {
   let all = [], order = "in", isCounted = Number.isFinite(live.recordsIn.latest);
-  const search = searchField("Search topics", query.get("search"));
-  const own = h("input", { type: "checkbox" });
+  const search = searchField("Search topics", query?.get("search"));
   const choose = ({ target }) => {
     order = target.value;
     show();
@@ -97,35 +117,28 @@ export function topics(view, { signal, query }) {
     "Topics",
     h("th", sorter("name", "Name")),
     h("th.number.extra", "Partitions"),
-    h("th.picture", h("span.unseen", "Last minutes")),
-    h("th.number", sorter("in", "In")),
-    h("th.number.extra", sorter("out", "Out")),
+    h("th.number.extra", "Replicas"),
+    h("th.number", sorter("records", "Records")),
+    h("th.number", sorter("size", "Size")),
+    h("th.picture.traffic", h("span.unseen", "Throughput history")),
+    h("th.number.traffic", sorter("in", "Records in")),
+    h("th.number.traffic", sorter("out", "Records out")),
   );
+  list.node.classList.toggle("restricted", !may("DESCRIBE"));
   const rows = new Rows(list.body, {
     key: (topic) => topic.id || topic.name,
     make: topicRow,
     change: changeRow,
   });
-  const content = new Part("Topics", { class: "page" });
-  content.heading.replaceWith(h("h1", "Topics"));
   content.body.append(
-    h(
-      "div.tools",
-      search,
-      h("label.check", own, "the server's own"),
-      h("button.main", { onclick: create }, "Create a topic"),
-    ),
+    h("div.tools", search, query && h("button.main", { onclick: create }, "Create a topic")),
     list.node,
     rows.more,
   );
-  view.append(content.node);
 
   function show() {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = all.filter((topic) =>
-      (own.checked || !isOwn(topic.name)) &&
-      words.every((word) => topic.name.toLowerCase().includes(word))
-    );
+    const found = all.filter((topic) => words.every((word) => topic.name.toLowerCase().includes(word)));
     rows.show(found.sort(ORDERS[order]));
     for (const button of list.node.querySelectorAll("thead button")) {
       const direction = button.value === "name" ? "ascending" : "descending";
@@ -133,9 +146,10 @@ export function topics(view, { signal, query }) {
     }
     list.node.hidden = found.length === 0;
     const amount = words.length
-      ? `${number(found.length, "topic")} of ${count(all.length)}.`
+      ? `${count(found.length)} of ${number(all.length, "topic")}.`
       : `${number(found.length, "topic")}.`;
-    content.say(all.length ? amount : "There are no topics yet. Producers can create them, or you.");
+    content.say(all.length ? amount : "No topics.");
+    if (!query) return;
     history.replaceState(null, "", search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
   }
   search.addEventListener("input", () => {
@@ -149,14 +163,17 @@ export function topics(view, { signal, query }) {
       show();
     }
   });
-  own.addEventListener("change", show);
-  let known = "";
-  follow(content, 10, signal, "topics", (answer) => {
+  let known;
+  follow(content, 10, signal, "topics?statistics=true", (answer) => {
     all = answer.topics;
     const names = all.map((topic) => topic.id + topic.partition_count).join();
     // Rows do not move away from the pointer or the focus.
     const mayMove = order !== "name" && !list.node.matches(":hover, :focus-within");
     if (names !== known || mayMove || !content.trouble.hidden) show();
+    else {
+      const current = new Map(all.map((topic) => [topic.name, topic]));
+      rows.show(rows.items.map(({ name }) => current.get(name)));
+    }
     known = names;
   });
   watch(signal, () => {
@@ -165,5 +182,12 @@ export function topics(view, { signal, query }) {
     if (isCounted && !wasCounted && all.length) show();
     else rows.refresh();
   });
+  return content.node;
+}
+
+export function topics(view, { signal, query }) {
+  const content = new Part("Topics", { class: "page" });
+  content.heading.replaceWith(h("h1", "Topics"));
+  view.append(topicList(content, signal, query));
   return "Topics";
 }

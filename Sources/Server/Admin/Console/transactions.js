@@ -78,7 +78,7 @@ export function transactions(signal) {
     list.node.hidden = open.length === 0;
     const amount = `${hasMore ? "More than " : ""}${number(open.length, "transaction")}.`;
     content.say(
-      open.length ? `${amount} Readers of committed records stop where one begins.` : "No transaction is open.",
+      open.length ? `${amount} read_committed consumers wait at the oldest one.` : "No open transactions.",
     );
   };
   follow(content, 3, signal, "transactions", show);

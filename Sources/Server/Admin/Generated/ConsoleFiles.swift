@@ -13,207 +13,139 @@ struct ConsoleFile: Sendable {
 enum ConsoleFiles {
     static let all: [ConsoleFile] = [
         ConsoleFile(
-            path: "/console/access.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""0eaff11b75614428""#,
+            path: "/console/access-list.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""bc7ddc5b951474d2""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
-// The access rules in sentences, and a way to try them.
+// A section of the Access page: a table that follows an API path and refreshes after each change.
 
 import { ask, follow } from "./api.js";
-import { ago, bytes, number } from "./format.js";
-import { complaint, h, Part, Rows, select } from "./dom.js";
-import { decode, hex } from "./records.js";
+import { h, Part } from "./dom.js";
+import { may } from "./session.js";
 
-const VERBS = {
-  ALL: "do everything with",
-  READ: "read",
-  WRITE: "write to",
-  CREATE: "create",
-  DELETE: "delete",
-  ALTER: "change",
-  DESCRIBE: "see",
-  CLUSTER_ACTION: "act as a server of",
-  DESCRIBE_CONFIGS: "see the settings of",
-  ALTER_CONFIGS: "change the settings of",
-  IDEMPOTENT_WRITE: "write without duplicates to",
-};
-const NOUNS = { TOPIC: "topic", GROUP: "group", TRANSACTIONAL_ID: "transaction" };
+/** @typedef {(method: string, path: string, body?: object) => Promise<void>} Change */
 
-const who = (principal) => (principal === "*" ? "Everybody" : principal);
+export class AccessList extends Part {
+  /**
+   * @param {string} title
+   * @param {string} operation The operation on the cluster that reading the list requires.
+   */
+  constructor(title, operation) {
+    super(title);
+    this.operation = operation;
+    this.refresh = () => {};
+    /** @type {Change} */
+    this.change = async (method, path, body) => {
+      await ask(path, { method, body });
+      this.refresh();
+    };
+  }
 
-/** The resources of a rule, in words. */
-function what({ resource_type: type, name, prefix }) {
-  if (type === "CLUSTER") return ["the cluster"];
-  const noun = NOUNS[type] ?? type.toLowerCase();
-  if (name === "*") return [`all ${noun}s`];
-  return prefix ? [`${noun}s that begin with `, h("b", name)] : [`the ${noun} `, h("b", name)];
+  /**
+   * @param {string} text
+   * @param {() => void} onclick
+   */
+  addButton(text, onclick) {
+    if (may(this.operation)) this.node.prepend(h("div.title", this.heading, h("button", { onclick }, text)));
+  }
+
+  /**
+   * Starts polling, and returns the section's element.
+   * @param {string} path
+   * @param {AbortSignal} signal
+   * @param {HTMLElement[]} content
+   * @param {(response: any) => string} show Updates the content, and returns its summary.
+   */
+  start(path, signal, content, show) {
+    if (may(this.operation)) {
+      this.body.append(...content);
+      this.refresh = follow(this, 15, signal, path, (/** @type {unknown} */ found) => this.say(show(found)));
+    } else {
+      this.say(`Requires the ${this.operation} permission on the cluster.`);
+    }
+    return this.node;
+  }
 }
 
-function may({ effect, operation }) {
-  if (effect !== "DENY") return `may ${VERBS[operation] ?? operation}`;
-  return operation === "ALL" ? "may do nothing with" : `may not ${VERBS[operation] ?? operation}`;
-}
+"""#),
+        ConsoleFile(
+            path: "/console/access.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""809e02eee0dbc8be""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The Access page: the caller, access rules, users, quotas and recent denials.
 
-/** A rule as a sentence. */
-const sentence = (rule) => [
-  h("b", who(rule.principal)),
-  ` ${may(rule)} `,
-  what(rule),
-  rule.host && rule.host !== "*" ? ` from ${rule.host}` : "",
-];
+import { AccessList } from "./access-list.js";
+import { follow } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { h, Part } from "./dom.js";
+import { decode } from "./encoding.js";
+import { ago, count, number } from "./format.js";
+import { quotas } from "./quotas.js";
+import { hex } from "./records.js";
+import { accessCheck, rules } from "./rules.js";
+import { may } from "./session.js";
+import { users } from "./users.js";
 
 const MODES = {
-  off: "The rules are off: everybody may do everything.",
-  watch: "The rules only watch: everybody may do everything, and the log says what they would refuse.",
-  enforce: "The rules decide.",
+  off: "Access rules are off: all requests are allowed.",
+  watch: "Access rules are in watch mode: all requests are allowed, and violations are logged.",
+  enforce: "Access rules are enforced.",
 };
 
-const PROOFS = { certificate: "by certificate", password: "by password" };
-
 function me(signal) {
-  const content = new Part("Access", { class: "page" });
+  const content = new Part("Access", { class: "page intro" });
   content.heading.replaceWith(h("h1", "Access"));
   follow(content, 30, signal, "whoami", ({ principal, proof, mode }) => {
-    const name = PROOFS[proof] ? `You are ${principal}, proven ${PROOFS[proof]}.` : "You have given no name.";
+    const name = proof === "nothing" ? "Not authenticated." : `Authenticated as ${principal} by ${proof}.`;
     content.say(`${name} ${MODES[mode] ?? ""}`);
   });
   return content.node;
 }
 
-/** Asks what the rules say about somebody, in a sentence with gaps. */
-function tester() {
-  const content = new Part("Try the rules", { class: "wide" });
-  const input = (name, label) => h("input", { name, "aria-label": label, placeholder: label });
-  const operation = select({ name: "operation", "aria-label": "Operation" }, VERBS);
-  const type = select({ name: "resource_type", "aria-label": "Resource" }, {
-    TOPIC: "the topic",
-    GROUP: "the group",
-    CLUSTER: "the cluster",
-    TRANSACTIONAL_ID: "the transaction",
+function denials(signal) {
+  const key = ({ server, principal, host, reason }) => JSON.stringify([server, principal, host, reason]);
+  const table = new DataTable("Denials", key, [
+    ["Principal", ({ principal }) => principal],
+    ["Reason", ({ reason }) => reason],
+    ["Host", ({ host }) => host, "nowrap"],
+    ["Count", (denial) => count(denial.count), "number"],
+    ["Last seen", (denial) => ago(denial.last_time_ms), "number"],
+  ]);
+  return new AccessList("Denials", "DESCRIBE").start("clients", signal, [table.node], ({ refusals }) => {
+    table.show(refusals.sort((one, other) => other.last_time_ms - one.last_time_ms));
+    return `${number(refusals.reduce((sum, each) => sum + each.count, 0), "denial")} in the last hour.`;
   });
-  const name = input("name", "Its name");
-  operation.value = "READ";
-  const answer = h("p", { class: "answer", role: "status" });
-  const form = h(
-    "form.tester",
-    "May",
-    input("principal", "User"),
-    operation,
-    type,
-    name,
-    "?",
-    h("button.main", { type: "submit" }, "Ask"),
-  );
-  type.addEventListener("change", () => {
-    name.hidden = name.disabled = type.value === "CLUSTER";
-  });
-  form.addEventListener("submit", async (event) => {
-    event.preventDefault();
-    try {
-      const { allowed, rule, mode } = await ask(`access/check?${new URLSearchParams(new FormData(form))}`);
-      answer.dataset.state = allowed ? "good" : "error";
-      answer.replaceChildren(
-        h("strong", allowed ? "Yes. " : "No. "),
-        ...(rule ? sentence(rule).flat() : ["No rule allows it"]),
-        ".",
-        mode === "enforce" ? "" : " But the rules do not decide yet.",
-      );
-    } catch (error) {
-      answer.dataset.state = "";
-      answer.replaceChildren(complaint(error));
-    }
-  });
-  content.say("Ask what somebody may do.");
-  content.body.append(form, answer);
-  return content.node;
 }
 
-/** A part with a list of lines from the server. */
-function lines(title, signal, path, { items, line, some, none, kind = "" }) {
-  const content = new Part(title, { class: kind });
-  const list = h("ul.lines");
-  const rows = new Rows(list, {
-    key: (item) => JSON.stringify(item),
-    make: (item) => h("li", { class: item.effect === "DENY" && "deny" }, line(item)),
+function refusedKeys(signal) {
+  const table = new DataTable("Refused keys", (key) => key.fingerprint, [
+    ["SHA-256 fingerprint", (key) => h("code", hex(decode(key.fingerprint)).replaceAll(" ", ""))],
+    ["Note", ({ note }) => note],
+  ]);
+  return new AccessList("Refused keys", "DESCRIBE").start("refused-keys", signal, [table.node], ({ keys }) => {
+    table.show(keys);
+    return keys.length ? "Certificates with these keys cannot connect." : "No refused certificate keys.";
   });
-  content.body.append(list, rows.more);
-  follow(content, 15, signal, path, (answer) => {
-    const found = items(answer);
-    rows.show(found);
-    content.say(found.length ? some(found) : none);
-  });
-  return content.node;
 }
-
-const KINDS = { producer_byte_rate: "write", consumer_byte_rate: "read", connection_creation_rate: "make" };
-
-function quota({ user, client_id: client, address, kind, limit }) {
-  const everybody = (value, words) =>
-    value !== undefined && (value === "*" ? `each ${words}` : `${words} ${value}`);
-  const names = [everybody(user, "user"), everybody(client, "client id"), everybody(address, "address")];
-  const amount = kind === "connection_creation_rate" ? number(limit, "connection") : bytes(limit);
-  return [
-    h("b", names.filter(Boolean).join(" with ")),
-    ` may ${KINDS[kind] ?? kind} ${amount} a second`,
-  ];
-}
-
-const LISTS = [
-  ["Rules", "access/rules", {
-    kind: "wide",
-    items: (answer) => answer.rules,
-    line: sentence,
-    some: (rules) => `${number(rules.length, "rule")}. One that denies wins over all that allow.`,
-    none: "There are no rules.",
-  }],
-  ["Refused in the last hour", "clients", {
-    kind: "wide",
-    items: (answer) => answer.refusals.toReversed(),
-    line: ({ principal, reason, host, count: times, last_time_ms: time }) => [
-      h("b", principal),
-      ` ${reason}`,
-      h("small", `${host}, ${number(times, "time")}, ${ago(time)}`),
-    ],
-    some: (refusals) => `${number(refusals.reduce((sum, each) => sum + each.count, 0), "refusal")}.`,
-    none: "Nothing was refused.",
-  }],
-  ["Users", "users", {
-    items: (answer) => answer.users,
-    line: (user) => [h("b", user.name), h("small", user.mechanisms.join(", "))],
-    some: (users) => `${number(users.length, "user")} can log in with a password.`,
-    none: "Nobody has a password.",
-  }],
-  ["Quotas", "quotas", {
-    items: (answer) => answer.quotas,
-    line: quota,
-    some: () => "Each server counts for itself.",
-    none: "Nobody is slowed down.",
-  }],
-  ["Refused keys", "refused-keys", {
-    items: (answer) => answer.keys,
-    line: (key) => [h("code", hex(decode(key.fingerprint)).replaceAll(" ", "").slice(0, 16)), ` ${key.note}`],
-    some: () => "Nobody may connect with these keys.",
-    none: "No key is refused.",
-  }],
-];
 
 export function access(view, { signal }) {
-  view.append(
-    me(signal),
-    h("div.grid", tester(), LISTS.map(([title, path, list]) => lines(title, signal, path, list))),
-  );
+  const sections = may("DESCRIBE")
+    ? [me, rules, accessCheck, users, quotas, denials, refusedKeys]
+    : [me, rules, users, quotas];
+  view.append(...sections.map((section) => section(signal)));
   return "Access";
 }
 
 """#),
         ConsoleFile(
             path: "/console/api.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""d11cd44e4cc9410b""#,
+            etag: #""79900af865d13a02""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
 
-const WAIT_MS = 15_000;
+const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 
 /** A request that failed, for people. */
 export class Refusal extends Error {
@@ -223,7 +155,7 @@ export class Refusal extends Error {
     /** Whether it is the same for all requests, so that the frame of the console shows it. */
     this.isShared = status === 0 || status === 401;
     this.title = {
-      403: "You may not see or do this:",
+      403: "Permission denied:",
       404: "Not found:",
     }[status];
   }
@@ -236,10 +168,15 @@ const tell = (refusal) => connection.dispatchEvent(new CustomEvent("change", { d
 /** The refusal for want of a password. The browser asks for one each time, so nothing more is requested then. */
 let locked = null;
 
-/** Sends a request, and returns the JSON of the response. Throws a `Refusal`. */
-export async function ask(path, { method = "GET", body, signal } = {}) {
+/**
+ * Sends a request, and returns the JSON of the response. Throws a `Refusal`.
+ * @param {string} path
+ * @param {{method?: string, body?: object, signal?: AbortSignal, isLogin?: boolean}} options With `isLogin`,
+ *   the request waits for the browser's password prompt, which the user may cancel.
+ */
+export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
-  const timeout = AbortSignal.timeout(WAIT_MS);
+  const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
     response = await fetch(`/api/v1/${path}`, {
@@ -252,9 +189,10 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
     text = await response.text();
   } catch (error) {
     if (signal?.aborted) throw error;
-    const refusal = new Refusal(0, {
-      message: "This server does not answer. The page goes on when it does.",
-    });
+    if (method !== "GET") {
+      throw new Refusal(0, { message: "The server did not respond. The change may have been applied." });
+    }
+    const refusal = new Refusal(0, { message: "The server is not responding. Retrying…" });
     tell(refusal);
     throw refusal;
   }
@@ -262,10 +200,10 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
   try {
     answer = JSON.parse(text || "{}");
   } catch {
-    throw new Refusal(response.status, { message: "The response cannot be read." });
+    throw new Refusal(response.status, { message: "The response is not valid JSON." });
   }
   const refusal = response.ok ? null : new Refusal(response.status, answer.error);
-  if (response.status === 401) locked = refusal;
+  if (response.status === 401 && method === "GET" && !isLogin) locked = refusal;
   tell(locked);
   if (refusal) throw refusal;
   return answer;
@@ -273,19 +211,20 @@ export async function ask(path, { method = "GET", body, signal } = {}) {
 
 /**
  * Does something now and again, until `signal`: `seconds` after it has ended, and never while the page is
- * hidden.
+ * hidden. Returns a function that does it at once, or right after a run that is in progress.
  */
 export function every(seconds, signal, work) {
-  let timer, busy = false;
+  let timer, busy = false, isOutdated = false;
   const run = async () => {
     clearTimeout(timer);
+    isOutdated = busy;
     if (busy || document.hidden || signal.aborted) return;
     busy = true;
     try {
       await work();
     } finally {
       busy = false;
-      if (!signal.aborted) timer = setTimeout(run, seconds * 1000);
+      if (!signal.aborted) timer = setTimeout(run, isOutdated ? 0 : seconds * 1000);
     }
   };
   document.addEventListener("visibilitychange", run, { signal });
@@ -294,12 +233,11 @@ export function every(seconds, signal, work) {
   return run;
 }
 
-/** Asks for something every few seconds and shows it in a part of the page, with its errors. */
-export function follow(part, seconds, signal, path, show) {
+/** Repeats some work every few seconds, and shows its errors in a part of the page. */
+export function poll(part, seconds, signal, work) {
   return every(seconds, signal, async () => {
     try {
-      const answer = await ask(typeof path === "function" ? path() : path, { signal });
-      if (!signal.aborted) show(answer);
+      await work();
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof Refusal)) console.error(error);
@@ -308,32 +246,47 @@ export function follow(part, seconds, signal, path, show) {
   });
 }
 
+/** Asks for something every few seconds and shows it in a part of the page, with its errors. */
+export function follow(part, seconds, signal, path, show) {
+  return poll(part, seconds, signal, async () => {
+    const answer = await ask(typeof path === "function" ? path() : path, { signal });
+    if (!signal.aborted) show(answer);
+  });
+}
+
 """#),
         ConsoleFile(
             path: "/console/app.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""2016fc4720cdb9a0""#,
+            etag: #""429e43b514120e31""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The frame of the console: finds the page for the address, and says if the server does not answer.
 
-import { ask, connection } from "./api.js";
+import { connection, every } from "./api.js";
 import { begin } from "./figures.js";
 import { h, mark, say } from "./dom.js";
 import { overview } from "./overview.js";
 import { topics } from "./topics.js";
 import { topic } from "./topic.js";
-import { group, groups } from "./groups.js";
+import { groups } from "./groups.js";
+import { group } from "./group.js";
+import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
+import { caller, identify, may, needsLogin } from "./session.js";
 
 /** The pages by the first part of the address, without and with a name behind it. */
 const PAGES = {
   "": [overview],
   topics: [topics, topic],
   groups: [groups, group],
+  clients: [clients],
   servers: [servers],
   access: [access],
 };
+
+/** Whether a page needs DESCRIBE on the cluster, and the caller lacks it. */
+const isDenied = (name) => ["clients", "servers"].includes(name) && !may("DESCRIBE");
 
 const view = document.getElementById("view");
 let open = new AbortController();
@@ -349,8 +302,16 @@ function route() {
 }
 
 function nowhere(view) {
-  view.append(h("h1", "There is no such page"), h("p", h("a", { href: "#/" }, "Go to the overview")));
-  return "No such page";
+  view.append(h("h1", "Page not found"), h("p", h("a", { href: "#/" }, "Go to the overview")));
+  return "Page not found";
+}
+
+function denied(view) {
+  view.append(
+    h("h1", "Permission required"),
+    h("p.words", "This page requires the DESCRIBE permission on the cluster."),
+  );
+  return "Permission required";
 }
 
 function show(isFirst) {
@@ -358,8 +319,9 @@ function show(isFirst) {
   open.abort();
   open = new AbortController();
   const { parts: [name, ...rest], query } = route();
-  const page = PAGES[name]?.[rest[0] ? 1 : 0] ?? nowhere;
-  for (const link of document.querySelectorAll("nav a")) {
+  const page = isDenied(name) ? denied : PAGES[name]?.[rest[0] ? 1 : 0] ?? nowhere;
+  for (const link of document.querySelectorAll("header nav a")) {
+    link.hidden = isDenied(link.hash.slice(2));
     mark(link, "aria-current", link.hash === `#/${name}` ? "page" : null);
   }
   view.replaceChildren();
@@ -384,36 +346,38 @@ function searchKey(event) {
   view.querySelector("[type=search]").focus();
 }
 
-let isNamed = false;
+const logIn = (kind) => h("button", { class: kind, onclick: () => location.reload() }, "Log in");
 
-/** Shows the caller's name. The browser has to have asked for a password before, if one is needed. */
-async function sayWho() {
-  isNamed = true;
-  try {
-    const { principal, proof } = await ask("whoami");
-    say(document.getElementById("caller"), proof === "nothing" ? "" : principal);
-  } catch {
-    // The pages say what is wrong.
-    isNamed = false;
+/** The permissions that the page was built for; undefined before the first page. */
+let permissions;
+
+/** Shows the caller's name, and builds the page whenever the permissions that shape it have changed. */
+async function followCaller() {
+  await identify();
+  const name = document.getElementById("caller");
+  if (!needsLogin()) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
+  else if (!name.firstElementChild) name.replaceChildren(logIn("quiet"));
+  if (permissions === undefined) {
+    addEventListener("hashchange", () => show(false));
+    begin();
   }
+  const previous = permissions;
+  permissions = ["DESCRIBE", "DESCRIBE_CONFIGS"].map(may).join();
+  if (permissions !== previous) show(true);
 }
 
 const notice = document.getElementById("connection");
 connection.addEventListener("change", ({ detail: refusal }) => {
   notice.hidden = !refusal;
-  if (!refusal && !isNamed) sayWho();
   if (refusal?.status !== 401) return say(notice, refusal?.message ?? "");
-  const logIn = h("button", { onclick: () => location.reload() }, "Log in");
-  notice.replaceChildren("Log in to see this cluster. ", logIn);
+  notice.replaceChildren("Authentication required. ", logIn());
 });
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault();
   view.focus();
 });
-addEventListener("hashchange", () => show(false));
 addEventListener("keydown", searchKey);
-begin();
-show(true);
+every(10, new AbortController().signal, followCaller);
 
 """#),
         ConsoleFile(
@@ -658,8 +622,78 @@ export class Division {
 
 """#),
         ConsoleFile(
+            path: "/console/clients.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""59d71de69de32170""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The Kafka and gRPC connections of all servers.
+
+import { follow } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { h, Part, searchField } from "./dom.js";
+import { serverName, watch } from "./figures.js";
+import { ago, bytes, commas, count, number } from "./format.js";
+
+/**
+ * @typedef {{server: number, protocol: string, address: string, principal: string, proof: string,
+ *   tls_version: string, software: string, connect_time_ms: number, received_bytes: number,
+ *   sent_bytes: number}} Connection
+ * @typedef {{connections: Connection[], missing_servers: {server: number}[]}} ClientList
+ */
+
+/** @type {import("./data-table.js").Column<Connection>[]} */
+const COLUMNS = [
+  ["Principal", ({ principal }) => principal],
+  ["Address", ({ address }) => address, "nowrap"],
+  ["Protocol", ({ protocol }) => (protocol === "grpc" ? "gRPC" : "Kafka"), "nowrap"],
+  ["Software", ({ software }) => software || "–", "extra"],
+  ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
+  ["Server", ({ server }) => serverName(server), "nowrap"],
+  ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
+  ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
+  ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],
+];
+
+/** @param {Connection} connection */
+const key = ({ server, protocol, address, connect_time_ms: time }) => [server, protocol, address, time].join();
+
+/** @param {Connection} connection */
+const searchText = (connection) =>
+  COLUMNS.filter(([, , classes]) => classes !== "number").map(([, text]) => text(connection)).join(" ");
+
+/**
+ * @param {HTMLElement} view
+ * @param {{signal: AbortSignal}} route
+ */
+export function clients(view, { signal }) {
+  const content = new Part("Clients", { class: "page" }), search = searchField("Search clients");
+  const table = new DataTable("Connections", key, COLUMNS);
+  content.heading.replaceWith(h("h1", "Clients"));
+  content.body.append(h("div.tools", search), table.node);
+  view.append(content.node);
+  /** @type {ClientList} */
+  let list = { connections: [], missing_servers: [] };
+  const show = () => {
+    const wanted = search.value.trim().toLowerCase();
+    const found = list.connections.filter((each) => !wanted || searchText(each).toLowerCase().includes(wanted));
+    table.show(found);
+    const missing = list.missing_servers.map(({ server }) => serverName(server)).join(", ");
+    const total = `${wanted && `${count(found.length)} of `}${number(list.connections.length, "connection")}.`;
+    content.say(missing ? `${total} The list is incomplete: no response from ${missing}.` : total);
+  };
+  search.addEventListener("input", show);
+  follow(content, 5, signal, "clients", (/** @type {ClientList} */ response) => {
+    list = response;
+    show();
+  });
+  watch(signal, () => table.rows.refresh());
+  return "Clients";
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""95641ab3f2021fc2""#,
+            etag: #""86a423516e81c9f2""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -742,6 +776,14 @@ main { max-width: 1248px; margin: 0 auto; padding: 34px 24px 80px; }
 .part > .words { margin-bottom: 14px; }
 .tab > h2 { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); }
 .page > .words { font-size: 16px; margin-top: 4px; }
+.bare > .words { display: none; }
+.part.intro { padding-bottom: 10px; }
+.notice:not(:empty) { margin-bottom: 20px; padding: 10px 14px; border-left: 3px solid var(--in); background: var(--raised); }
+.facts { display: flex; flex-wrap: wrap; gap: 12px 48px; margin-bottom: 26px; }
+.facts dt { color: var(--soft); font-size: 13px; }
+.facts dd { font-size: 18px; font-weight: 620; overflow-wrap: anywhere; }
+.bad { color: var(--bad); }
+.warning:not(li) { color: var(--most); overflow-wrap: anywhere; }
 .stale .body { opacity: .5; }
 .complaint { margin: 0 0 14px; padding: 10px 14px; border-left: 3px solid var(--most); background: var(--raised); max-width: 80ch; overflow-wrap: anywhere; }
 .complaint small { display: block; }
@@ -768,7 +810,7 @@ main { max-width: 1248px; margin: 0 auto; padding: 34px 24px 80px; }
 
 /* Controls */
 
-button, input, select { font: inherit; color: inherit; }
+button, input, select, textarea { font: inherit; color: inherit; }
 button { padding: 5px 14px; border: 1px solid var(--line); border-radius: 5px; background: var(--raised); cursor: pointer; white-space: nowrap; }
 button:hover:enabled { border-color: var(--soft); }
 button:disabled { color: var(--soft); cursor: default; opacity: .7; }
@@ -778,21 +820,25 @@ button.quiet { padding: 1px 9px; font-size: 13px; background: none; }
 button.danger { color: var(--bad); }
 button.more { display: block; margin: 16px 0 0; }
 input:not([type=checkbox]), select { min-width: 0; padding: 5px 10px; height: 34px; border: 1px solid var(--line); border-radius: 5px; background: var(--raised); }
-input::placeholder { color: var(--soft); opacity: 1; }
+::placeholder { color: var(--soft); opacity: 1; }
+textarea { display: block; width: 100%; margin-top: 4px; padding: 6px 10px; border: 1px solid var(--line); border-radius: 5px; background: var(--raised); font: 13px/1.5 var(--mono); resize: vertical; }
+:is(input, textarea):disabled { opacity: .45; }
 input[type=checkbox] { accent-color: var(--in); width: 16px; height: 16px; margin: 0; }
 label { display: block; }
 label > span { display: block; font-size: 14px; font-weight: 620; }
-label small { display: block; }
+label small { display: block; margin-top: 5px; }
 .check { display: flex; align-items: center; gap: 7px; color: var(--soft); }
 .tools { display: flex; flex-wrap: wrap; align-items: center; gap: 10px 14px; margin-bottom: 22px; }
 .tools input[type=search] { flex: 1 1 220px; max-width: 420px; }
 .tools .main { margin-left: auto; }
-dialog { width: min(480px, calc(100vw - 32px)); padding: 24px 26px; color: inherit; background: var(--ground); border: 1px solid var(--line); border-radius: 8px; box-shadow: 0 18px 60px rgb(0 0 0 / .28); }
+dialog { width: min(580px, calc(100vw - 32px)); padding: 24px 26px; color: inherit; background: var(--ground); border: 1px solid var(--line); border-radius: 8px; box-shadow: 0 18px 60px rgb(0 0 0 / .28); }
 dialog::backdrop { background: rgb(8 14 10 / .42); }
 dialog h2 { font-size: 21px; letter-spacing: -.015em; overflow-wrap: anywhere; }
-dialog form > * { margin-top: 16px; }
+dialog form > :not(:empty) { margin-top: 16px; overflow-wrap: anywhere; }
 dialog form > :first-child { margin-top: 0; }
 dialog label input:not([type=checkbox]), dialog label select { width: 100%; margin-top: 4px; }
+dialog .data { max-height: 240px; }
+.pair { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 16px; align-items: end; }
 .actions { display: flex; gap: 10px; }
 
 /* Tables and lists */
@@ -804,17 +850,27 @@ thead button { padding: 0; border: 0; background: none; font-size: 13px; color: 
 th[aria-sort] button { color: var(--ink); font-weight: 620; }
 th[aria-sort]::after { content: " ↓"; }
 th[aria-sort=ascending]::after { content: " ↑"; }
-th:first-child { width: 42%; }
+th:first-child { width: 28%; }
+th.state { width: 170px; }
+td.picture { padding-left: 24px; }
 tbody th a { font-weight: 560; }
 .number { text-align: right; width: 116px; }
 td.number { white-space: nowrap; }
 td small, th small { display: block; }
-.own { font-weight: 620; }
-.lines li { padding: 6px 0; border-bottom: 1px solid var(--line); overflow-wrap: anywhere; }
-.lines small { margin-left: 10px; }
-.lines .deny { border-left: 3px solid var(--bad); padding-left: 10px; }
-.title:has(+ .grid) { margin-bottom: 20px; }
-.title { display: flex; align-items: baseline; justify-content: space-between; gap: 16px; }
+.restricted .traffic, .classic .consumer-only { display: none; }
+.data { position: relative; overflow: auto; }
+/* A long table scrolls by itself, so that the sections below it stay within reach. */
+.part:not(.page) > .body > .data { max-height: 620px; }
+.data thead th { position: sticky; top: 0; background: var(--ground); }
+.data table { table-layout: auto; }
+.data :is(th, td):nth-child(n) { width: auto; }
+.data thead th, .nowrap { white-space: nowrap; }
+.data tbody :is(th, td):not(.number, .nowrap) { min-width: 84px; }
+.data .number + :not(.number) { padding-left: 28px; }
+.data small { max-width: 90ch; }
+.buttons { padding-right: 0; text-align: right; white-space: nowrap; }
+.buttons button + button { margin-left: 8px; }
+.title { display: flex; flex-wrap: wrap; align-items: baseline; justify-content: space-between; gap: 16px; }
 .tabs { display: flex; gap: 22px; margin: 12px 0 24px; border-bottom: 1px solid var(--line); }
 main .tabs a { padding: 6px 0; color: var(--soft); text-decoration: none; border-bottom: 2px solid transparent; margin-bottom: -1px; }
 main .tabs a:hover { color: var(--ink); }
@@ -839,7 +895,7 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 .plot svg { display: block; width: 100%; height: 150px; }
 .scale { position: absolute; top: 0; left: 0; padding-right: 6px; color: var(--soft); font-size: 12px; background: var(--ground); }
 [data-idle] .line { color: var(--line); }
-.idle td { color: var(--soft); }
+table:not(.restricted) .idle td { color: var(--soft); }
 .spark { display: block; width: 100%; height: 22px; }
 .meter { display: block; height: 8px; border-radius: 2px; background: var(--line); overflow: hidden; }
 .meter i { display: block; height: 100%; background: var(--in); }
@@ -863,8 +919,7 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 /* Partitions and their segments */
 
 .partitions li { display: grid; grid-template-columns: 110px minmax(0, 1fr) 190px; gap: 4px 20px; align-items: start; padding: 9px 0; }
-.partitions h3 { font-size: 16px; line-height: 30px; }
-.partitions h3 span { margin-left: 10px; color: var(--soft); font-size: 13px; font-weight: 400; }
+.partitions h3 { line-height: 30px; }
 .held { line-height: 30px; white-space: nowrap; text-align: right; color: var(--soft); font-size: 14px; }
 .segments { display: flex; gap: 2px; height: 30px; }
 .segments button { container-type: inline-size; flex: 1 1 0; min-width: 2px; padding: 0; border: 0; border-radius: 3px; font-size: 12px; background: var(--in-pale); color: var(--ink); overflow: hidden; }
@@ -891,13 +946,19 @@ figcaption b { display: inline-block; min-width: 4.5em; }
 
 div.line { display: flex; flex-wrap: wrap; align-items: center; gap: 8px 12px; min-height: 34px; margin-bottom: 10px; }
 div.line .words { margin-right: auto; }
+.filter { display: flex; flex: 1 1 480px; flex-wrap: wrap; gap: 6px; }
+.filter input { width: 150px; }
+.tools .filter input[type=search] { flex-basis: 120px; }
+.tools input[type=number] { width: 120px; }
 .counter { font-weight: 620; }
 main:has(.reading) { padding-bottom: 20px; }
 .reading { display: grid; grid-template-columns: minmax(0, 1fr); }
 .reading.open { grid-template-columns: minmax(0, 1fr) minmax(0, 440px); gap: 26px; }
-.records { --row: 30px; position: relative; height: max(320px, calc(100vh - 322px)); overflow-y: auto; border-top: 1px solid var(--line); border-bottom: 1px solid var(--line); font: 13px/30px var(--mono); }
+.records { --row: 30px; position: relative; height: max(292px, calc(100vh - 354px)); overflow-y: auto; border-top: 1px solid var(--line); border-bottom: 1px solid var(--line); font: 13px/30px var(--mono); }
 .space { position: relative; }
-.records [role=option] { position: absolute; left: 0; right: 0; height: var(--row); display: grid; grid-template-columns: 148px 104px 104px minmax(0, 1fr); gap: 14px; padding: 0 8px; cursor: default; white-space: nowrap; }
+.headings { color: var(--soft); font-size: 13px; line-height: 28px; }
+.records [role=option] { position: absolute; left: 0; right: 0; height: var(--row); }
+.headings, .records [role=option] { display: grid; grid-template-columns: 148px 58px 88px 130px minmax(0, 1fr); gap: 14px; padding: 0 8px; cursor: default; white-space: nowrap; }
 .records [role=option] > * { overflow: hidden; text-overflow: ellipsis; }
 .records [role=option]:hover { background: var(--raised); }
 .records [aria-selected=true] { background: var(--in-pale) !important; }
@@ -921,13 +982,9 @@ pre .number { color: var(--most); }
 
 /* Groups */
 
-.offsets li { display: grid; grid-template-columns: minmax(120px, 1.3fr) 2fr 200px 150px; gap: 20px; align-items: center; padding: 5px 0; }
-.place { overflow-wrap: anywhere; }
-.progress { background: var(--line); display: flex; height: 10px; border-radius: 2px; overflow: hidden; }
+.progress { min-width: 110px; background: var(--line); display: flex; height: 10px; border-radius: 2px; overflow: hidden; }
 .progress i:first-child { background: var(--in-pale); }
 .progress i:last-child { background: var(--most); }
-.lag, .member { color: var(--soft); }
-.behind .lag { color: var(--ink); }
 .members li { padding: 5px 0 5px 16px; position: relative; overflow-wrap: anywhere; }
 .members li::before { content: ""; position: absolute; left: 0; top: 13px; width: 8px; height: 8px; border-radius: 50%; background: var(--in); }
 .members [data-state=error]::before { background: var(--bad); border-radius: 1px; }
@@ -968,13 +1025,17 @@ marker.away path { fill: var(--bad); }
 
 /* Access */
 
-.tester { display: flex; flex-wrap: wrap; align-items: center; gap: 10px; margin-top: 12px; }
-.tester input { flex: 1 1 130px; max-width: 260px; }
-.answer { margin-top: 14px; min-height: 1.5em; }
-.answer[data-state=good] strong { color: var(--in); }
-.answer[data-state=error] strong { color: var(--bad); }
+.tester { display: flex; flex-wrap: wrap; align-items: end; gap: 10px; }
+.tester label { flex: 1 1 150px; }
+.tester :is(input, select) { width: 100%; }
+.answer:not(:empty) { margin-top: 14px; overflow-wrap: anywhere; }
+
+@media (max-width: 1100px) { .picture { display: none; } }
 
 @media (max-width: 900px) {
+  .traffic { display: none; }
+  .number { width: 96px; }
+  th.state { width: auto; }
   .grid > .part, .grid > .third { grid-column: 1 / -1; }
   .two { grid-template-columns: minmax(0, 1fr); gap: 16px; }
   .machines li { grid-template-columns: 1fr 1fr; gap: 4px 20px; }
@@ -985,40 +1046,121 @@ marker.away path { fill: var(--bad); }
 
 @media (max-width: 640px) {
   header { flex-wrap: wrap; gap: 0; height: auto; padding: 9px 16px 0; }
-  header nav { order: 3; width: 100%; justify-content: space-between; height: 38px; margin: 0 -2px; }
-  header nav a { padding: 0 2px; font-size: 14px; }
+  header nav { order: 3; width: 100%; gap: 0; justify-content: space-between; height: 38px; margin: 0 -2px; }
+  header nav a { padding: 0 2px; font-size: 12.5px; }
   #connection { top: 78px; padding: 8px 16px; }
   main { padding: 22px 16px 60px; }
   h1 { font-size: 25px; }
   .health h1 { font-size: 27px; gap: 10px; }
+  .tabs { gap: 16px; font-size: 14px; }
   .extra { display: none; }
   th:first-child { width: auto; }
-  table[aria-label=Settings] th:first-child { width: 52%; }
   .number { width: 84px; }
-  .picture { width: 74px; }
   .tools .main { margin-left: 0; }
   .machines li { grid-template-columns: 1fr; }
   .partitions li { grid-template-columns: 1fr auto; }
   .partitions li > div { grid-column: 1 / -1; grid-row: 2; }
-  .offsets li { grid-template-columns: 1fr auto; gap: 2px 14px; padding: 8px 0; }
-  .offsets .progress { grid-column: 1 / -1; grid-row: 2; }
-  .offsets .member { display: none; }
   .records { --row: 50px; line-height: 24px; }
-  .records [role=option] { grid-template-columns: auto auto minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 12px; padding: 1px 4px; }
-  .records .value { grid-column: 1 / -1; }
-  .records .key { text-align: right; }
+  .headings, .records [role=option] { grid-template-columns: 144px 58px minmax(0, 1fr); grid-template-rows: 24px 24px; gap: 0 12px; padding: 1px 4px; }
+  .reading .value { grid-column: 2 / -1; }
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/data-table.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""e80ef03e65fceb2b""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// A table that is defined by its columns, and updates only the cells that change.
+
+import { h, part, Rows, table } from "./dom.js";
+
+/**
+ * @template Item
+ * @typedef {[title: string, content: (item: Item) => unknown, classes?: string]} Column
+ */
+
+/**
+ * A link to the page of a topic or group.
+ * @param {"topics" | "groups"} page
+ * @param {string} name
+ */
+export const link = (page, name) => h("a", { href: `#/${page}/${part(name)}` }, name || "(no name)");
+
+/** @template Item */
+export class DataTable {
+  /**
+   * @param {string} label
+   * @param {(item: Item) => string} key Identifies a row, and names it in the labels of its buttons.
+   * @param {Column<Item>[]} columns
+   * @param {Record<string, (item: Item) => void>} actions The buttons of each row, by their text.
+   */
+  constructor(label, key, columns, actions = {}) {
+    this.key = key;
+    this.columns = columns;
+    this.actions = Object.entries(actions);
+    const heads = columns.map(([title, , classes]) => h("th", { class: classes }, title));
+    if (this.actions.length) heads.push(h("th", h("span.unseen", "Actions")));
+    const { node, body } = table(label, ...heads);
+    this.rows = new Rows(body, { key, make: this.makeRow.bind(this), change: this.updateRow.bind(this) });
+    // The focus lets a keyboard scroll a table that is wider than the screen.
+    this.node = h("div.data", { hidden: true, tabindex: 0 }, node, this.rows.more);
+  }
+
+  /** @param {Item[]} items */
+  show(items) {
+    this.node.hidden = items.length === 0;
+    this.rows.show(items);
+  }
+
+  /** @param {Item} item */
+  makeRow(item) {
+    const row = h("tr", this.columns.map(() => h("td")));
+    const buttons = this.actions.map(([text, act]) =>
+      h("button.quiet", { "aria-label": `${text} ${this.key(item)}`, onclick: () => act(row.item) }, text)
+    );
+    if (buttons.length) row.append(h("td.buttons", buttons));
+    return row;
+  }
+
+  /**
+   * @param {HTMLTableRowElement & {item: Item}} row
+   * @param {Item} item
+   */
+  updateRow(row, item) {
+    row.item = item;
+    this.columns.forEach(([, content, classes], index) => {
+      const cell = h(index ? "td" : "th", { class: classes, scope: !index && "row" }, content(item));
+      if (!cell.isEqualNode(row.cells[index])) row.cells[index].replaceWith(cell);
+    });
+  }
+}
+
+/**
+ * Fills a description list with labelled values, leaving out undefined ones.
+ * @param {HTMLElement} list
+ * @param {Record<string, string | undefined>} values
+ */
+export function showFacts(list, values) {
+  const items = Object.entries(values).filter(([, value]) => value !== undefined)
+    .map(([label, value]) => h("div", h("dt", label), h("dd", value)));
+  if (items.map((item) => item.textContent).join("") !== list.textContent) list.replaceChildren(...items);
 }
 
 """#),
         ConsoleFile(
             path: "/console/dom.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""5c89ace7e9e1b0a1""#,
+            etag: #""2ccb6995b272984f""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Makes and changes elements. Strings always become text, never markup.
 
 /** Attributes that elements have unless they are given others. */
-const DEFAULTS = { button: { type: "button" }, input: { autocomplete: "off", spellcheck: "false" } };
+const DEFAULTS = {
+  button: { type: "button" },
+  input: { autocomplete: "off", spellcheck: "false" },
+  textarea: { spellcheck: "false" },
+};
 
 function make(node, classes, content) {
   const hasAttributes = Object.getPrototypeOf(content[0] ?? "") === Object.prototype;
@@ -1052,6 +1194,18 @@ export const select = (attributes, options) =>
 export const searchField = (label, value) =>
   h("input", { type: "search", placeholder: "Search", "aria-label": label, value });
 
+/** Makes a labelled control, with an optional hint. */
+export const field = (label, input, hint) => h("label", h("span", label), input, hint && h("small", hint));
+
+/** Makes the links to the tabs below a path. Titles are by the last part of the address; "" is the default. */
+export function tabs(path, titles, tab) {
+  const current = Object.hasOwn(titles, tab) ? tab : "";
+  const links = Object.entries(titles).map(([key, title]) =>
+    h("a", { href: `#/${path}${key && `/${key}`}`, "aria-current": key === current && "page" }, title)
+  );
+  return h("nav.tabs", { "aria-label": "Tabs" }, links);
+}
+
 /** Makes an SVG element in the same way. */
 export function svg(name, ...content) {
   const [tag, ...classes] = name.split(".");
@@ -1080,6 +1234,10 @@ export class Rows {
   items = [];
   #made = new Map();
 
+  /**
+   * @param {HTMLElement} parent
+   * @param {{key: Function, make: Function, change?: Function, step?: number}} options
+   */
   constructor(parent, { key, make, change = () => {}, step = 60 }) {
     Object.assign(this, { parent, key, make, change, step, limit: step });
     this.more = h("button.more", { hidden: true, onclick: () => this.grow() });
@@ -1114,7 +1272,7 @@ export class Rows {
       this.change(row, item);
     }
     this.more.hidden = items.length <= this.limit;
-    say(this.more, `Show more of ${items.length.toLocaleString("en")}`);
+    say(this.more, `Show more (${items.length.toLocaleString("en")} in total)`);
   }
 
   /** Updates the rows that exist, in their places. */
@@ -1130,12 +1288,17 @@ export function table(label, ...heads) {
   return { body, node: h("table", { "aria-label": label }, h("thead", h("tr", heads)), body) };
 }
 
+/** Invalid input in a form. */
+export class InputError extends Error {
+  title = "Invalid input:";
+}
+
 /** What a refused or failed request says, with what helps. */
 export function complaint(error) {
   return h(
     "div",
     { class: "complaint", role: "alert" },
-    h("strong", error.title ?? "This did not work:"),
+    h("strong", error.title ?? "Request failed:"),
     " ",
     error.message,
     error.hint && h("p", commands(error.hint)),
@@ -1158,7 +1321,7 @@ export function copyButton(text, label = "Copy") {
       await navigator.clipboard.writeText(text());
       say(button, "Copied");
     } catch {
-      say(button, "Not allowed");
+      say(button, "Copy failed");
     }
     setTimeout(() => say(button, "Copy"), 1500);
   });
@@ -1204,7 +1367,9 @@ export class Part {
 
 /**
  * Asks for something in a dialog. `submit` gets the form and may throw a refusal, which is shown. The button
- * works once `ready` says so.
+ * works once `ready` says so. Returns a function that asks `ready` again.
+ * @type {(title: string, content: unknown, action: string, submit: Function,
+ *   options?: {danger?: boolean, ready?: () => boolean}) => () => void}
  */
 export function dialog(title, content, action, submit, { danger = false, ready = () => true } = {}) {
   const trouble = h("div");
@@ -1218,19 +1383,22 @@ export function dialog(title, content, action, submit, { danger = false, ready =
     h("p.actions", button, h("button", { onclick: () => box.close() }, "Cancel")),
   );
   const box = h("dialog", { "aria-labelledby": "dialog-title", onclose: () => box.remove() }, form);
+  let isSubmitting = false;
   const check = () => {
-    button.disabled = !ready(form);
+    button.disabled = isSubmitting || !ready(form);
   };
   form.addEventListener("input", check);
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (button.disabled) return;
-    button.disabled = true;
+    button.disabled = isSubmitting = true;
+    trouble.replaceChildren();
     try {
       await submit(form);
       box.close();
     } catch (error) {
       trouble.replaceChildren(complaint(error));
+      isSubmitting = false;
       check();
     }
   });
@@ -1239,18 +1407,106 @@ export function dialog(title, content, action, submit, { danger = false, ready =
   document.body.append(box);
   check();
   box.showModal();
-  form.querySelector("input, select")?.focus();
+  // Without fields, Cancel has the focus, so that a second Enter deletes nothing.
+  (form.querySelector("input, select") ?? button.nextSibling).focus();
+  return check;
+}
+
+/** Asks to confirm a destructive action. */
+export function confirmAction(title, text, action, submit) {
+  dialog(title, h("p", text), action, submit, { danger: true });
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/download.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""5bcaebe7565c70f2""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Saves records as JSON Lines, in the format of `cordwood consume -o jsonl`.
+
+import { h } from "./dom.js";
+import { decode, validText } from "./encoding.js";
+
+/** The time that the browser gets to read the file. */
+const RELEASE_MS = 60_000;
+
+/**
+ * A field with text, or with base64 under another name if the bytes are not UTF-8.
+ * @param {string} name
+ * @param {string | undefined} base64
+ */
+function content(name, base64) {
+  const text = base64 === undefined ? null : validText(decode(base64));
+  return text === undefined ? { [`${name}_base64`]: base64 } : { [name]: text };
+}
+
+/**
+ * @param {string} topic
+ * @param {import("./record-filter.js").LogRecord[]} records
+ */
+export function download(topic, records) {
+  const lines = records.map(({ partition, offset, timestamp_ms = -1, key, value, headers }) =>
+    JSON.stringify({
+      topic,
+      partition,
+      offset,
+      timestamp: timestamp_ms < 0 ? null : new Date(timestamp_ms),
+      timestamp_ms,
+      ...content("key", key),
+      ...content("value", value),
+      headers: headers.map((header) => ({ name: header.name, ...content("value", header.value) })),
+    }) + "\n"
+  );
+  const href = URL.createObjectURL(new Blob(lines, { type: "application/jsonl" }));
+  h("a", { href, download: `${topic}.jsonl` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), RELEASE_MS);
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/encoding.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""298edb1f6a8ee0b7""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Converts between bytes, UTF-8 and the base64 of the JSON API.
+
+const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+export const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** @param {string} base64 */
+export const decode = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+
+/** @param {Uint8Array | ArrayBuffer} bytes */
+export const encode = (bytes) =>
+  btoa(Array.from(new Uint8Array(bytes), (byte) => String.fromCharCode(byte)).join(""));
+
+/** @param {string} text */
+export const utf8 = (text) => new TextEncoder().encode(text);
+
+/**
+ * The text of valid UTF-8, or undefined.
+ * @param {Uint8Array} bytes
+ */
+export function validText(bytes) {
+  try {
+    return strict.decode(bytes);
+  } catch {
+    return undefined;
+  }
 }
 
 """#),
         ConsoleFile(
             path: "/console/figures.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""1b2b3dd9c28c03dd""#,
+            etag: #""158d05dcb6865062""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The servers' figures of the last minutes. The servers only count; rates are differences of two polls.
 
 import { ask, every, Refusal } from "./api.js";
+import { listGroups, totalLag } from "./group-lag.js";
+import { may } from "./session.js";
 
 const SECONDS = 2;
 /** The number of polls that are remembered: five minutes. */
@@ -1344,6 +1600,8 @@ export const live = {
   topics: new Map(),
   groups: new Map(),
 };
+
+export const serverName = (server) => live.servers.get(server)?.figures.name || `server ${server}`;
 
 const changes = new EventTarget();
 let previous = new Map();
@@ -1443,25 +1701,23 @@ function addTopics(sums) {
   live.recordsOut.set(recordsOut);
 }
 
-function addGroups(servers) {
+function addGroups(lags) {
   const groups = new Map();
-  for (const lag of servers.flatMap((server) => server.groups)) {
-    const group = entry(groups, lag.group, () => ({ ms: 0, records: 0, topics: new Set() }));
+  for (const lag of lags) {
+    const group = entry(groups, lag.group, () => ({ ms: 0, records: 0 }));
     group.ms = Math.max(group.ms, lag.lag_ms);
     group.records += lag.lag_records;
-    group.topics.add(lag.topic);
   }
   for (const name of live.groups.keys()) if (!groups.has(name)) live.groups.delete(name);
   for (const [name, lag] of groups) {
     const group = entry(live.groups, name, () => ({ name, lag: new Track() }));
     group.lag.set(lag.ms);
     group.records = lag.records;
-    group.topics = lag.topics;
   }
 }
 
 /** Takes in the response of a poll. */
-export function take({ servers, missing_servers: missing }, now = Date.now()) {
+export function take({ servers, missing_servers: missing, lags }, now = Date.now()) {
   polls.times[polls.count % KEPT] = now;
   polls.count += 1;
   for (const length of live.lengths.values()) length.fade();
@@ -1477,14 +1733,31 @@ export function take({ servers, missing_servers: missing }, now = Date.now()) {
     live.half.set(live.lengths.get("produce")?.within(0.5) ?? NaN);
     live.most.set(live.lengths.get("produce")?.within(0.99) ?? NaN);
   }
-  addGroups(servers);
+  addGroups(lags ?? servers.flatMap((server) => server.groups));
+}
+
+/** Describing groups costs more than reading figures, so it may take only this share of the time. */
+const DESCRIBE_SHARE = 0.02;
+let described = { lags: [], validUntil: 0 };
+
+/** The figures for a caller without DESCRIBE on the cluster: only the lag of the caller's groups. */
+async function restrictedFigures() {
+  const start = performance.now();
+  if (start >= described.validUntil) {
+    const { descriptions } = await listGroups(true);
+    described = {
+      lags: descriptions.map(({ group, offsets }) => ({ group: group.name, ...totalLag(offsets) })),
+      validUntil: start + Math.min(30_000, (performance.now() - start) / DESCRIBE_SHARE),
+    };
+  }
+  return { servers: [], missing_servers: [], lags: described.lags };
 }
 
 /** Polls for as long as the page is open. */
 export function begin() {
   every(SECONDS, new AbortController().signal, async () => {
     try {
-      take(await ask("figures"));
+      take(await (may("DESCRIBE") ? ask("figures") : restrictedFigures()));
       live.error = null;
     } catch (error) {
       if (!(error instanceof Refusal)) console.error(error);
@@ -1497,10 +1770,12 @@ export function begin() {
 """#),
         ConsoleFile(
             path: "/console/format.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""aace81d29138b4c9""#,
+            etag: #""5e9c3201c84cb0ba""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
+
+import { InputError } from "./dom.js";
 
 const SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
@@ -1529,9 +1804,6 @@ export const number = (value, noun, nouns = `${noun}s`) => `${count(value)} ${va
 
 /** Those of some words that there are, with commas. */
 export const commas = (...words) => words.filter(Boolean).join(", ");
-
-/** The first word for one, the second for any other number. */
-export const either = (value, one, other) => (value === 1 ? one : other);
 
 /** A size: 1.21 GB. */
 export function bytes(value) {
@@ -1593,7 +1865,7 @@ export function ago(ms) {
 
 /** A setting of a topic for people: "604800000" is 7 days. */
 export function setting(name, value) {
-  if (value === "-1") return "no limit";
+  if (value === "-1") return "unlimited";
   if (!/^\d+$/.test(value)) return value;
   if (name.endsWith(".ms")) return span(Number(value));
   if (name.endsWith("bytes")) {
@@ -1626,45 +1898,309 @@ export function plain(name, text) {
   const found = /^([\d.]+)\s*([a-z]+)$/i.exec(text.trim());
   const size = found && units[found[2].toLowerCase()];
   if (size) return String(Math.round(Number(found[1]) * size));
-  return /^no limit$/i.test(text.trim()) ? "-1" : text.trim();
+  return /^(unlimited|no limit)$/i.test(text.trim()) ? "-1" : text.trim();
+}
+
+/** Parses an integer. Throws an `InputError` whose message starts with the label. */
+export function integer(label, text) {
+  if (/^-?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InputError(`${label} must be an integer, not "${text}".`);
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/group-lag.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""a4e5e4db5aa13361""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Lists consumer groups and their lag. Unlike the servers' figures, this needs no permission on the cluster.
+
+import { ask } from "./api.js";
+import { part } from "./dom.js";
+
+/**
+ * @typedef {{topic: string, partition: number}} TopicPartition
+ * @typedef {{name: string, state: string, type: string, member_count: number,
+ *   coordinator?: {node_id: string}}} Group
+ * @typedef {{partition: TopicPartition, member_id: string, committed_offset?: number,
+ *   log_start_offset?: number, high_watermark?: number, lag_records?: number, lag_ms?: number}} GroupOffset
+ * @typedef {{id: string, instance_id?: string, client_id: string, client_host: string, type: string,
+ *   epoch?: number, assignment: TopicPartition[], target_assignment: TopicPartition[]}} Member
+ * @typedef {{group: Group, protocol: string, generation: number, assignment_epoch?: number,
+ *   members: Member[], offsets: GroupOffset[]}} Description
+ */
+
+const PAGES_MAX = 50;
+
+/**
+ * All groups that the caller may see, with their descriptions if `describe` is set.
+ * @param {boolean} describe
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<{groups: Group[], descriptions: Description[]}>}
+ */
+export async function listGroups(describe, signal) {
+  const groups = [], descriptions = [];
+  for (let page = 0, token = ""; page < PAGES_MAX; page += 1) {
+    const response = await ask(`groups?describe=${describe}&page_token=${part(token)}`, { signal });
+    groups.push(...response.groups);
+    descriptions.push(...response.descriptions);
+    token = response.next_page_token;
+    if (!token) break;
+  }
+  return { groups, descriptions };
+}
+
+/**
+ * The total lag in records, and the age of the oldest of them. Both are NaN if no partition has a lag.
+ * @param {GroupOffset[]} offsets
+ */
+export function totalLag(offsets) {
+  const start = offsets.some((offset) => offset.lag_records !== undefined) ? 0 : NaN;
+  return {
+    lag_records: offsets.reduce((sum, offset) => sum + (offset.lag_records ?? 0), start),
+    lag_ms: offsets.reduce((oldest, offset) => Math.max(oldest, offset.lag_ms ?? 0), start),
+  };
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/group-table.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""bfd10d55ad57a063""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// A table of consumer groups with their lag, in all topics or in one.
+
+import { poll } from "./api.js";
+import { DataTable, link } from "./data-table.js";
+import { Part } from "./dom.js";
+import { count, number, span } from "./format.js";
+import { listGroups, totalLag } from "./group-lag.js";
+
+/** @type {import("./data-table.js").Column<import("./group-lag.js").Group & ReturnType<totalLag>>[]} */
+const COLUMNS = [
+  ["Group", ({ name }) => link("groups", name)],
+  ["State", ({ state }) => state, "nowrap extra"],
+  ["Members", (group) => count(group.member_count), "number extra"],
+  ["Lag (records)", (group) => count(group.lag_records), "number"],
+  ["Lag (time)", (group) => span(group.lag_ms), "number"],
+];
+
+/**
+ * @param {AbortSignal} signal
+ * @param {string} [topic] Selects the groups with an offset or an assignment in this topic.
+ */
+export function groupTable(signal, topic) {
+  const content = new Part("Consumer groups");
+  const table = new DataTable("Consumer groups", ({ name }) => name, COLUMNS);
+  content.body.append(table.node);
+  poll(content, 10, signal, async () => {
+    const { descriptions } = await listGroups(true, signal);
+    const groups = descriptions.flatMap(({ group, offsets }) => {
+      const selected = offsets.filter(({ partition }) => !topic || partition.topic === topic);
+      return topic && selected.length === 0 ? [] : [{ ...group, ...totalLag(selected) }];
+    });
+    table.show(groups);
+    content.say(groups.length ? `${number(groups.length, "group")}.` : "No consumer groups.");
+  });
+  return content.node;
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/group.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""9ad812cc05597c1d""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// One consumer group: its epochs, members, assignments, offsets and settings.
+
+import { ask, follow } from "./api.js";
+import { TimeChart } from "./charts.js";
+import { DataTable, link, showFacts } from "./data-table.js";
+import { confirmAction, h, Part, part, say, tabs } from "./dom.js";
+import { live, Track, watch } from "./figures.js";
+import { commas, count, number, span } from "./format.js";
+import { totalLag } from "./group-lag.js";
+import { resetOffsets } from "./reset-offsets.js";
+import { settings } from "./settings.js";
+
+/**
+ * @typedef {import("./group-lag.js").Description} Description
+ * @typedef {import("./group-lag.js").GroupOffset} GroupOffset
+ * @typedef {import("./group-lag.js").Member} Member
+ */
+
+/**
+ * Sorted partitions as a line for each topic, such as "orders: 0–3, 7".
+ * @param {import("./group-lag.js").TopicPartition[]} partitions
+ */
+function assignment(partitions) {
+  /** @type {Map<string, number[][]>} */
+  const topics = new Map();
+  for (const { topic, partition } of partitions) {
+    const ranges = topics.get(topic) ?? [], last = ranges.at(-1);
+    if (last?.at(-1) === partition - 1) last[1] = partition;
+    else topics.set(topic, [...ranges, [partition]]);
+  }
+  if (topics.size === 0) return "none";
+  return [...topics].map(([topic, ranges]) =>
+    h("div", `${topic}: ${ranges.map((range) => range.join("–")).join(", ")}`)
+  );
+}
+
+/** @param {Member} member */
+const target = ({ assignment: current, target_assignment: wanted }) =>
+  h("div", { class: JSON.stringify(current) !== JSON.stringify(wanted) && "warning" }, assignment(wanted));
+
+/** @param {Member} member */
+const memberName = ({ id, client_id: client, instance_id: instance }) => [
+  commas(client, instance !== undefined && `instance ${instance}`),
+  h("small", id),
+];
+
+/** @type {import("./data-table.js").Column<Member>[]} */
+const MEMBER_COLUMNS = [
+  ["Member", memberName],
+  ["Host", (member) => member.client_host.replace(/^\//, ""), "extra"],
+  ["Protocol", ({ type }) => type, "consumer-only extra"],
+  ["Epoch", ({ epoch }) => count(epoch), "consumer-only number"],
+  ["Current assignment", (member) => assignment(member.assignment)],
+  ["Target assignment", target, "consumer-only"],
+];
+
+/**
+ * A bar with the consumed and the unconsumed share of a partition.
+ * @param {GroupOffset} offset
+ */
+function progress({ lag_records: lag, log_start_offset: start = 0, high_watermark: end = 0 }) {
+  const consumed = h("i"), remaining = h("i");
+  if (lag !== undefined) {
+    const share = lag > 0 ? Math.min(1, Math.max(0.01, lag / (end - start))) : 0;
+    consumed.style.flexGrow = 1 - share;
+    remaining.style.flexGrow = share;
+  }
+  return h("span.progress", consumed, remaining);
+}
+
+/** @type {import("./data-table.js").Column<GroupOffset & {member?: Member}>[]} */
+const OFFSET_COLUMNS = [
+  ["Topic", ({ partition }) => link("topics", partition.topic)],
+  ["Partition", ({ partition }) => partition.partition, "number"],
+  ["Committed offset", (offset) => count(offset.committed_offset), "number"],
+  ["End offset", (offset) => count(offset.high_watermark), "number extra"],
+  ["Lag (records)", (offset) => count(offset.lag_records), "number"],
+  ["Lag (time)", (offset) => span(offset.lag_ms), "number extra"],
+  ["Progress", progress, "extra"],
+  ["Member", ({ member }) => (member ? memberName(member) : "–"), "extra"],
+];
+
+/** @param {Description} description */
+const facts = ({ group, protocol, generation, assignment_epoch: epoch }) => ({
+  Type: group.type || "classic",
+  State: group.state,
+  [group.type === "consumer" ? "Group epoch" : "Generation"]: count(generation),
+  "Assignment epoch": epoch === undefined ? undefined : count(epoch),
+  Assignor: protocol || undefined,
+  Coordinator: group.coordinator?.node_id,
+});
+
+/**
+ * @param {string} name
+ * @param {AbortSignal} signal
+ */
+function lagChart(name, signal) {
+  const line = { name: "age of the oldest unconsumed record", tone: "most", track: new Track() };
+  const chart = new TimeChart(`Consumer lag of ${name}. Arrow keys show earlier values.`, [line], span);
+  watch(signal, () => {
+    chart.lines[0].track = live.groups.get(name)?.lag ?? line.track;
+    chart.update();
+  });
+  return chart.node;
+}
+
+/**
+ * Adds the first tab, and returns a function that refreshes it.
+ * @param {HTMLElement} view
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @param {Set<string>} topics Receives the topics of the group.
+ */
+function details(view, name, signal, topics) {
+  const content = new Part("Details", { class: "page tab bare" }), summary = h("dl.facts");
+  const members = new Part("Members"), offsets = new Part("Offsets"), lag = new Part("Consumer lag");
+  const memberTable = new DataTable("Members", ({ id }) => id, MEMBER_COLUMNS);
+  const offsetTable = new DataTable("Offsets", ({ partition }) => JSON.stringify(partition), OFFSET_COLUMNS);
+  members.body.append(memberTable.node);
+  offsets.body.append(offsetTable.node);
+  lag.body.append(lagChart(name, signal));
+  content.body.append(summary, lag.node, members.node, offsets.node);
+  view.append(content.node);
+  return follow(content, 3, signal, `groups/${part(name)}`, (/** @type {Description} */ description) => {
+    content.say("");
+    showFacts(summary, facts(description));
+    const byID = new Map(description.members.map((member) => [member.id, member]));
+    memberTable.node.classList.toggle("classic", description.group.type !== "consumer");
+    memberTable.show(description.members);
+    members.say(byID.size ? `${number(byID.size, "member")}.` : "No active members.");
+    const rows = description.offsets.map((offset) => ({ ...offset, member: byID.get(offset.member_id) }));
+    offsetTable.show(rows);
+    offsets.say(rows.length ? `${number(rows.length, "partition")}.` : "No committed offsets.");
+    const { lag_records: records } = totalLag(rows);
+    lag.say(records >= 0 ? `Total lag: ${number(records, "record")}.` : "Total lag: unknown.");
+    for (const { partition } of rows) topics.add(partition.topic);
+  });
+}
+
+/** @param {string} name */
+function remove(name) {
+  const warning = "This permanently deletes the group's committed offsets. The group must have no members.";
+  confirmAction(`Delete group ${name}`, warning, "Delete group", async () => {
+    await ask(`groups/${part(name)}`, { method: "DELETE" });
+    location.hash = "#/groups";
+  });
+}
+
+/**
+ * @param {HTMLElement} view
+ * @param {{signal: AbortSignal, name: string, tab: string}} route
+ */
+export function group(view, { signal, name, tab }) {
+  const path = `groups/${part(name)}`, topics = new Set(), notice = h("p.notice", { role: "status" });
+  let refresh = () => {};
+  const reset = () =>
+    resetOffsets(name, [...topics], (resets) => {
+      say(notice, `Reset the offsets of ${number(resets.length, "partition")}.`);
+      refresh();
+    });
+  const buttons = [
+    h("button", { onclick: reset }, "Reset offsets"),
+    h("button.danger", { onclick: () => remove(name) }, "Delete"),
+  ];
+  view.append(
+    h("div.title", h("h1", name), h("div.actions", buttons)),
+    tabs(path, { "": "Details", settings: "Settings" }, tab),
+    notice,
+  );
+  if (tab === "settings") view.append(settings(`${path}/settings`, (response) => response.settings, signal));
+  else refresh = details(view, name, signal, topics);
+  return name;
 }
 
 """#),
         ConsoleFile(
             path: "/console/groups.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""f899887e89cc4f35""#,
+            etag: #""2dfce1e0a2272cb9""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Consumer groups: which are behind, by how long, and since when.
 
-import { ask, every, follow, Refusal } from "./api.js";
-import { Sparkline, TimeChart } from "./charts.js";
-import { live, Track, watch } from "./figures.js";
+import { poll } from "./api.js";
+import { Sparkline } from "./charts.js";
+import { link } from "./data-table.js";
+import { live, watch } from "./figures.js";
 import { count, number, span } from "./format.js";
-import { h, Part, part, Rows, say, searchField, table } from "./dom.js";
+import { h, Part, Rows, say, searchField, table } from "./dom.js";
+import { listGroups } from "./group-lag.js";
 import { transactions } from "./transactions.js";
-
-/** Pages of the list of groups that are asked for. */
-const PAGES_MAX = 50;
-
-const STATES = {
-  PreparingRebalance: "members change",
-  CompletingRebalance: "members change",
-  Empty: "no members",
-  Dead: "gone",
-};
-const state = ({ state: name, member_count: members }) => STATES[name] ?? number(members, "member");
-
-async function all(signal) {
-  const groups = [];
-  for (let page = 0, token = ""; page < PAGES_MAX; page += 1) {
-    const answer = await ask(`groups?page_token=${part(token)}`, { signal });
-    groups.push(...answer.groups);
-    token = answer.next_page_token;
-    if (!token) break;
-  }
-  return groups;
-}
 
 export function groups(view, { signal }) {
   let known = [];
@@ -1672,38 +2208,38 @@ export function groups(view, { signal }) {
   const list = table(
     "Groups",
     h("th", "Group"),
-    h("th.picture", h("span.unseen", "Last minutes")),
-    h("th.number", "Behind"),
-    h("th.number.extra", "Records"),
+    h("th.extra", "Type"),
+    h("th.extra.state", "State"),
     h("th.number.extra", "Members"),
+    h("th.picture.extra", h("span.unseen", "Lag history")),
+    h("th.number", "Lag (records)"),
+    h("th.number", "Lag (time)"),
   );
   const seconds = (group) => Math.floor((live.groups.get(group.name)?.lag.latest || 0) / 1000);
   const rows = new Rows(list.body, {
     key: (group) => group.name,
     make: (group) => {
-      const row = h(
-        "tr",
-        h(
-          "th",
-          { scope: "row" },
-          h("a", { href: `#/groups/${part(group.name)}` }, group.name || "(no name)"),
-        ),
-      );
+      const row = h("tr", h("th", { scope: "row" }, link("groups", group.name)));
       Object.assign(row, {
-        line: new Sparkline("most"),
-        behind: h("td.number"),
-        records: h("td.number.extra"),
+        type: h("td.extra"),
+        state: h("td.extra"),
         members: h("td.number.extra"),
+        line: new Sparkline("most"),
+        records: h("td.number"),
+        behind: h("td.number"),
       });
-      row.append(h("td.picture", row.line.node), row.behind, row.records, row.members);
+      const history = h("td.picture.extra", row.line.node);
+      row.append(row.type, row.state, row.members, history, row.records, row.behind);
       return row;
     },
     change: (row, group) => {
       const behind = live.groups.get(group.name);
       row.line.update(behind?.lag);
-      say(row.behind, behind ? (behind.lag.latest > 0 ? span(behind.lag.latest) : "0 s") : "–");
-      say(row.records, behind ? count(behind.records) : "–");
-      say(row.members, state(group));
+      say(row.behind, span(behind?.lag.latest));
+      say(row.records, count(behind?.records));
+      say(row.type, group.type || "classic");
+      say(row.state, group.state);
+      say(row.members, count(group.member_count));
       row.classList.toggle("idle", !(behind?.lag.latest > 0));
     },
   });
@@ -1717,20 +2253,14 @@ export function groups(view, { signal }) {
     rows.show(found.sort((one, other) => seconds(other) - seconds(one) || (one.name < other.name ? -1 : 1)));
     list.node.hidden = found.length === 0;
     const behind = known.filter(seconds).length;
-    const state = behind > 0 ? `, ${count(behind)} of them more than a second behind` : "";
+    const state = behind > 0 ? `, ${count(behind)} with a lag over 1 s` : "";
     const amount = `${number(known.length, "group")}${state}.`;
-    content.say(known.length ? amount : "There are no consumer groups yet.");
+    content.say(known.length ? amount : "No consumer groups.");
   };
   search.addEventListener("input", show);
-  every(10, signal, async () => {
-    try {
-      known = await all(signal);
-      show();
-    } catch (error) {
-      if (signal.aborted) return;
-      if (!(error instanceof Refusal)) console.error(error);
-      content.fail(error);
-    }
+  poll(content, 10, signal, async () => {
+    known = (await listGroups(false, signal)).groups;
+    show();
   });
   let hadFigures = live.groups.size > 0;
   watch(signal, () => {
@@ -1741,116 +2271,10 @@ export function groups(view, { signal }) {
   return "Groups";
 }
 
-/** Where a group is in a partition: read, unread. */
-function offsetRow() {
-  const row = h("li"), read = h("i"), unread = h("i");
-  Object.assign(row, {
-    place: h("span.place"),
-    words: h("span.lag"),
-    member: h("span.member"),
-  });
-  row.append(
-    row.place,
-    h("span", { class: "progress", "aria-hidden": "true" }, read, unread),
-    row.words,
-    row.member,
-  );
-  row.draw = (share) => {
-    read.style.flexGrow = Math.max(0, 1 - share) || 0;
-    unread.style.flexGrow = share > 0 ? Math.max(share, 0.01) : 0;
-  };
-  return row;
-}
-
-/** How far behind a group is in a partition, in words. */
-function distance({ committed_offset: place, high_watermark: end, lag_records: records, lag_ms: ms }) {
-  if (place === undefined) return "nothing committed";
-  if (end === undefined) return "the partition is gone";
-  if (records === 0) return "all read";
-  return ms === undefined ? number(records, "record") : `${number(records, "record")}, ${span(ms)}`;
-}
-
-function changeOffset(row, offset, names) {
-  const { partition, committed_offset: place, log_start_offset: start, high_watermark: end } = offset;
-  say(row.place, `${partition.topic} ${partition.partition}`);
-  // NaN draws nothing: how far the group is, is not known.
-  row.draw(end === start ? 0 : Math.min(1, (end - place) / (end - start)));
-  say(row.words, distance(offset));
-  say(row.member, names.get(offset.member_id) ?? "nobody");
-  row.classList.toggle("behind", offset.lag_records > 0);
-}
-
-function backlog({ lag, records }) {
-  if (records === 0) return "Everything is read.";
-  return `The oldest unread record has waited for ${span(lag.latest)}. ${number(records, "record")} to go.`;
-}
-
-export function group(view, { signal, name }) {
-  const lag = new Part("Behind");
-  const described = { lag: new Track(), records: 0 };
-  const line = { name: "oldest unread record", tone: "most", track: described.lag };
-  const chart = new TimeChart(`How far ${name} is behind. Arrow keys read older values.`, [line], span);
-  lag.body.append(chart.node);
-  const members = new Part("Members");
-  const people = h("ul.members");
-  members.body.append(people);
-  const places = new Part("Partitions", { class: "wide" });
-  const list = h("ul.offsets");
-  let names = new Map();
-  const rows = new Rows(list, {
-    key: ({ partition }) => `${partition.topic}/${partition.partition}`,
-    make: offsetRow,
-    change: (row, offset) => changeOffset(row, offset, names),
-  });
-  places.body.append(list, rows.more);
-  view.append(
-    h("div.title", h("h1", name)),
-    h("div.grid", lag.node, members.node, places.node),
-  );
-  const showLag = () => {
-    // The figures reach further back, but take a right on the cluster.
-    const known = live.groups.get(name) ?? described;
-    chart.lines[0].track = known.lag;
-    chart.update();
-    if (Number.isFinite(described.lag.latest)) lag.say(backlog(known));
-  };
-  watch(signal, showLag);
-  let told = "";
-  follow(members, 3, signal, `groups/${part(name)}`, (answer) => {
-    names = new Map(
-      answer.members.map(({ id, client_id: client }, index) => [id, `${client || "member"} ${index + 1}`]),
-    );
-    const all = `${number(answer.members.length, "member")}, generation ${count(answer.generation)}.`;
-    members.say(answer.members.length ? all : "Nobody reads for this group just now.");
-    const text = JSON.stringify(answer.members);
-    if (text !== told) {
-      people.replaceChildren(
-        ...answer.members.map((member) =>
-          h(
-            "li",
-            h("b", names.get(member.id)),
-            ` ${member.client_host.replace(/^\//, "")}`,
-            h("small", `reads ${number(member.assignment.length, "partition")}`),
-          )
-        ),
-      );
-    }
-    told = text;
-    const { offsets } = answer, behind = offsets.filter((offset) => offset.lag_records > 0);
-    described.lag.set(behind.reduce((most, offset) => Math.max(most, offset.lag_ms ?? 0), 0));
-    described.records = behind.reduce((sum, offset) => sum + offset.lag_records, 0);
-    showLag();
-    const amount = `Unread records in ${count(behind.length)} of ${number(offsets.length, "partition")}.`;
-    places.say(offsets.length ? amount : "The group has committed no offsets.");
-    rows.show(offsets);
-  });
-  return name;
-}
-
 """#),
         ConsoleFile(
             path: "/", contentType: "text/html; charset=utf-8",
-            etag: #""406763fabc09ca5a""#,
+            etag: #""1dd4b9fbefb88c62""#,
             content: #"""
 <!doctype html>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
@@ -1878,29 +2302,32 @@ Cordwood</a>
 <a href="#/">Overview</a>
 <a href="#/topics">Topics</a>
 <a href="#/groups">Groups</a>
+<a href="#/clients">Clients</a>
 <a href="#/servers">Servers</a>
 <a href="#/access">Access</a>
 </nav>
 <p id="caller"></p>
 </header>
 <p id="connection" role="status" hidden></p>
-<main id="view" tabindex="-1"><noscript>The console needs JavaScript. The command line shows the same: cordwood cluster status</noscript></main>
+<main id="view" tabindex="-1"><noscript>The console requires JavaScript. On the command line, use: cordwood cluster status</noscript></main>
 </body>
 </html>
 
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""d52895ecbd2fae28""#,
+            etag: #""9b019ed6cfe8f789""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
 
 import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
-import { complaint, h, mark, part, say, searchField, select } from "./dom.js";
+import { complaint, h, mark, part, say, select } from "./dom.js";
+import { download } from "./download.js";
 import { Reader } from "./reader.js";
-import { contains, details, RecordList } from "./records.js";
+import { RecordFilter } from "./record-filter.js";
+import { details, RecordList } from "./records.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
@@ -1963,15 +2390,19 @@ class Messages {
   build(view) {
     const button = (words, act, kind) => h("button", { class: kind, onclick: act }, words);
     this.partition = h("select", { "aria-label": "Partition" });
-    this.from = select({ "aria-label": "Begin" }, {
+    this.from = select({ "aria-label": "Start position" }, {
       latest: "Latest",
-      first: "Oldest",
+      first: "Earliest",
       offset: "At offset",
       time: "At time",
     });
     this.offset = h("input", { type: "number", min: 0, "aria-label": "Offset", hidden: true });
     this.time = h("input", { type: "datetime-local", step: 1, "aria-label": "Time", hidden: true });
-    this.search = searchField("Search records");
+    this.search = new RecordFilter(this.query, () => {
+      this.filter();
+      if (this.reader) this.remember();
+    });
+    this.download = button("Download JSONL", () => download(this.topic, this.shown));
     this.tail = button("Live", () => this.toggle(), "main");
     this.pause = button("Pause", () => this.setPaused(!this.isPaused));
     this.older = button("Older", () => this.read("older"));
@@ -1987,7 +2418,6 @@ class Messages {
     for (const input of [this.partition, this.offset, this.time]) {
       input.addEventListener("change", () => this.load());
     }
-    this.search.addEventListener("input", () => this.filter());
     this.aside.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     this.list.node.addEventListener("keydown", (event) => event.key === "Escape" && this.choose(null));
     view.append(
@@ -1997,7 +2427,7 @@ class Messages {
         this.from,
         this.offset,
         this.time,
-        this.search,
+        this.search.node,
         this.pause,
         this.tail,
       ),
@@ -2010,8 +2440,9 @@ class Messages {
         this.searchNewer,
         this.older,
         this.newer,
+        this.download,
       ),
-      h("div.reading", this.list.node, this.aside),
+      h("div.reading", this.list.frame, this.aside),
     );
     this.show();
   }
@@ -2111,6 +2542,7 @@ class Messages {
     if (this.source) query.set("live", "1");
     else if (this.from.value === "first") query.set("first", "1");
     else if (this.from.value !== "latest") query.set(this.from.value, this[this.from.value].value);
+    this.search.save(query);
     history.replaceState(null, "", `#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
   }
 
@@ -2127,11 +2559,7 @@ class Messages {
 
   // Search
 
-  get words() {
-    return this.search.value.trim().toLowerCase();
-  }
-
-  /** Shows what contains the words that are searched for. Begins a further search anew. */
+  /** Shows the records that match the filter. Begins a further search anew. */
   filter(options = {}) {
     this.found = [];
     this.scan = null;
@@ -2140,30 +2568,28 @@ class Messages {
   }
 
   showFound({ end, anchor } = {}) {
-    const { words } = this;
     const { records } = this.kept;
-    this.shown = words
-      ? this.reader.sort([...records.filter((record) => contains(record, words)), ...this.found])
+    this.shown = this.search.isActive
+      ? this.reader.sort([...this.search.apply(records), ...this.found])
       : [...records];
     const removed = anchor ? -this.shown.indexOf(anchor) : 0;
-    this.list.node.hidden = this.shown.length === 0;
+    this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed });
     this.show();
   }
 
-  /** Looks for the words in further records, and keeps only those with them. */
+  /** Reads further records, and keeps only those that match the filter. */
   async searchOn(direction) {
-    const { words } = this;
     this.scan ??= this.reader.copy();
     const { scan } = this, has = direction === "older" ? "hasOlder" : "hasNewer";
     this.isSearching = true;
     await this.try(async () => {
-      for (let seen = 0; seen < SEARCH_MAX && scan[has] && words === this.words && scan === this.scan;) {
+      for (let seen = 0; seen < SEARCH_MAX && scan[has] && scan === this.scan;) {
         const records = await scan[direction](Math.ceil(1000 / scan.places.size));
         seen += records.length;
         if (scan !== this.scan) break;
         this.scanned += records.length;
-        this.found.push(...records.filter((record) => contains(record, words)));
+        this.found.push(...this.search.apply(records));
         this.showFound({ end: false });
       }
     });
@@ -2214,7 +2640,7 @@ class Messages {
     if (event.data || !this.trouble.firstChild) {
       const message = event.data
         ? JSON.parse(event.data).error.message
-        : "the server does not answer. No record is lost; the list goes on where it was.";
+        : "the server is not responding. The list will resume at its current offsets.";
       this.trouble.replaceChildren(complaint({ title: "Not connected:", message }));
     }
     if (source.readyState === EventSource.CLOSED) this.connect(source);
@@ -2250,15 +2676,15 @@ class Messages {
   /** Moves the new records to the list, unless it is paused. */
   release() {
     if (this.isPaused || this.held.records.length === 0) return this.show();
-    const { words } = this, fresh = this.held.records, end = this.list.isAtEnd;
+    const fresh = this.held.records, end = this.list.isAtEnd;
     this.held = new Kept();
     this.kept.add(fresh);
-    this.shown.push(...(words ? fresh.filter((record) => contains(record, words)) : fresh));
+    this.shown.push(...this.search.apply(fresh));
     const gone = new Set(this.kept.trim()), before = this.shown.length;
     this.reader.forget(gone, true);
     this.unseen += gone.size;
     if (gone.size > 0) this.shown = this.shown.filter((record) => !gone.has(record));
-    this.list.node.hidden = this.shown.length === 0;
+    this.list.frame.hidden = this.shown.length === 0;
     this.list.show(this.shown, { end, removed: before - this.shown.length });
     this.show();
   }
@@ -2297,21 +2723,22 @@ class Messages {
 
   /** Brings words and buttons in step with what there is. */
   show() {
-    const { words, reader } = this, isLive = Boolean(this.source);
+    const { reader } = this, isFiltered = this.search.isActive, isLive = Boolean(this.source);
     say(this.tail, isLive ? "Stop" : "Live");
     this.tail.disabled = !this.partitions;
     mark(this.tail, "aria-pressed", String(isLive));
+    this.download.disabled = this.shown.length === 0;
     this.pause.hidden = !isLive;
     say(this.pause, this.isPaused ? "Resume" : "Pause");
     this.counter.hidden = !isLive;
-    const waiting = this.isPaused ? `, ${count(this.held.records.length)} of them after the pause` : "";
+    const waiting = this.isPaused ? `, ${count(this.held.records.length)} buffered` : "";
     const gone = this.unseen ? `, ${count(this.unseen)} no longer shown` : "";
     say(this.counter, `${count(this.received)} received${waiting}${gone}`);
-    this.older.hidden = isLive || Boolean(words) || !reader?.hasOlder;
-    this.newer.hidden = isLive || Boolean(words) || !reader?.hasNewer;
+    this.older.hidden = isLive || isFiltered || !reader?.hasOlder;
+    this.newer.hidden = isLive || isFiltered || !reader?.hasNewer;
     const scan = this.scan ?? reader;
-    this.searchOlder.hidden = isLive || !words || !scan?.hasOlder;
-    this.searchNewer.hidden = isLive || !words || !scan?.hasNewer;
+    this.searchOlder.hidden = isLive || !isFiltered || !scan?.hasOlder;
+    this.searchNewer.hidden = isLive || !isFiltered || !scan?.hasNewer;
     this.searchOlder.disabled = this.searchNewer.disabled = Boolean(this.isSearching);
     // Screen readers would never stop.
     mark(this.status, "aria-live", isLive && "off");
@@ -2321,14 +2748,14 @@ class Messages {
   /** Says which records there are to see. */
   summary() {
     const { kept: { records }, reader: { places } } = this, first = records[0];
-    if (this.words) {
+    if (this.search.isActive) {
       const matches = number(this.shown.length, "match", "matches");
       return `${matches} in ${number(records.length + this.scanned, "record")}.`;
     }
-    if (!first) return this.source ? "Waiting for records." : "No records here.";
-    if (places.size > 1) return `${number(records.length, "record")} of ${places.size} partitions, by time.`;
+    if (!first) return this.source ? "Waiting for records." : "No records.";
+    if (places.size > 1) return `${number(records.length, "record")} from ${places.size} partitions, by timestamp.`;
     const end = count(places.get(first.partition).end);
-    return `Offsets ${count(first.offset)} to ${count(records.at(-1).offset)} of ${end}.`;
+    return `Offsets ${count(first.offset)} to ${count(records.at(-1).offset)}. End offset: ${end}.`;
   }
 }
 
@@ -2339,18 +2766,20 @@ export function messages(view, name, signal, query) {
 """#),
         ConsoleFile(
             path: "/console/overview.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""70ff84eb5709b250""#,
+            etag: #""ccbed6ec65b996c8""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first page: is the cluster well, and if not, what helps.
 
 import { follow } from "./api.js";
 import { Division, Meter, Sparkline, TimeChart } from "./charts.js";
-import { live, STAGES, watch } from "./figures.js";
-import { bytes, either, number, short, span } from "./format.js";
+import { live, serverName, STAGES, watch } from "./figures.js";
+import { bytes, number, short, span } from "./format.js";
 import { commands, h, Part, part, Rows, say } from "./dom.js";
 import { load, use } from "./servers.js";
-import { isOwn } from "./topics.js";
+import { groupTable } from "./group-table.js";
+import { may } from "./session.js";
+import { isOwn, topicList } from "./topics.js";
 
 const SHOWN = 6;
 /** Lists keep their order for this many polls, so that nothing jumps away from the pointer. */
@@ -2362,19 +2791,19 @@ const perSecond = (value) => `${short(value)}/s`;
 export function verdict({ healthy, problems }) {
   const warnings = problems.filter(({ severity }) => severity === "warning").length;
   const errors = problems.length - warnings;
-  if (errors > 0 || !healthy) return errors > 1 ? `${errors} things are wrong` : "One thing is wrong";
+  if (errors > 0 || !healthy) return `Unhealthy: ${number(Math.max(1, errors), "error")}`;
   return warnings > 0 ? `Healthy, with ${number(warnings, "warning")}` : "Healthy";
 }
 
 function details(status) {
   const held = `${number(status.servers, "server")}, ${number(status.partitions, "partition")}.`;
   const lacks = [
-    [status.leaderless_partitions, "without a leader: no records go in or out there."],
-    [status.under_replicated_partitions, "with fewer copies than there should be."],
-  ].filter(([count]) => count > 0).map(([count, what]) => `${number(count, "partition")} ${what}`);
+    [status.leaderless_partitions, "offline partition"],
+    [status.under_replicated_partitions, "under-replicated partition"],
+  ].filter(([count]) => count > 0).map(([count, what]) => `${number(count, what)}.`);
   const restart = status.restart_allowed
-    ? "Any one server can be restarted now."
-    : "Restart no other server now.";
+    ? "It is safe to restart one server."
+    : "Do not restart another server now.";
   return [held, ...lacks, status.servers > 1 ? restart : ""].join(" ");
 }
 
@@ -2400,8 +2829,8 @@ function health(view, signal) {
 }
 
 function traffic() {
-  const part = new Part("Traffic");
-  const chart = new TimeChart("Records in and out. Arrow keys read older values.", [
+  const part = new Part("Throughput");
+  const chart = new TimeChart("Records in and out. Arrow keys show earlier values.", [
     { name: "in", tone: "in", track: live.recordsIn },
     { name: "out", tone: "out", track: live.recordsOut, down: true },
   ], perSecond);
@@ -2409,24 +2838,24 @@ function traffic() {
   return [part, () => {
     chart.update();
     const [goesIn, goesOut] = [live.recordsIn.latest, live.recordsOut.latest];
-    const failures = live.failures.latest > 0 ? ` ${perSecond(live.failures.latest)} requests fail.` : "";
-    const words = `${short(goesIn)} records come in each second, and ${short(goesOut)} go out.${failures}`;
-    part.say(Number.isFinite(goesIn) ? words : "Counting…");
+    const failures = live.failures.latest > 0 ? ` Failed requests: ${perSecond(live.failures.latest)}.` : "";
+    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.${failures}`;
+    part.say(Number.isFinite(goesIn) ? words : "Measuring…");
   }];
 }
 
 const REASONS = {
-  queue: ", mostly in the queue",
-  sync: ", mostly for the disk",
-  replicate: ", mostly for copies on other servers",
-  answer: ", mostly for the answer to be sent",
+  queue: ", mostly queueing",
+  sync: ", mostly disk sync",
+  replicate: ", mostly replication",
+  answer: ", mostly sending the response",
 };
 
 function latency() {
-  const part = new Part("Waiting");
-  const chart = new TimeChart("How long producers wait. Arrow keys read older values.", [
-    { name: "99 of 100 within", tone: "most", track: live.most },
-    { name: "half within", tone: "in", track: live.half },
+  const part = new Part("Produce latency");
+  const chart = new TimeChart("Produce latency. Arrow keys show earlier values.", [
+    { name: "p99", tone: "most", track: live.most },
+    { name: "p50", tone: "in", track: live.half },
   ], span);
   const stages = new Division(span);
   part.body.append(chart.node, stages.node);
@@ -2434,11 +2863,11 @@ function latency() {
     chart.update();
     const means = STAGES.map((name) => [name, live.lengths.get(name)?.mean ?? NaN]);
     stages.node.hidden = !means.some(([, mean]) => mean > 0);
-    stages.set(means);
+    stages.set(means.map(([name, mean]) => [name === "answer" ? "response" : name, mean]));
     const [longest] = means.reduce((one, other) => ((other[1] || 0) > (one[1] || 0) ? other : one));
     const reason = stages.node.hidden ? "" : REASONS[longest];
     const mean = live.lengths.get("produce")?.mean;
-    part.say(mean > 0 ? `A producer waits ${span(mean)}${reason}.` : "Nobody produces just now.");
+    part.say(mean > 0 ? `Mean: ${span(mean)}${reason}.` : "No produce requests.");
   }];
 }
 
@@ -2484,8 +2913,8 @@ const busiest = () =>
     order: (topic) => topic.in.latest + topic.out.latest,
     value: (topic) => perSecond(topic.in.latest),
     items: () => users((topic) => topic.in.latest + topic.out.latest > 0),
-    some: ({ length }) => `${number(length, "topic")} ${either(length, "has", "have")} traffic.`,
-    none: () => "No topic has traffic.",
+    some: ({ length }) => `${number(length, "active topic")}.`,
+    none: () => "No active topics.",
   });
 
 const slowest = () =>
@@ -2496,24 +2925,21 @@ const slowest = () =>
     order: (topic) => topic.produce.mean,
     value: (topic) => span(topic.produce.mean),
     items: () => users((topic) => topic.produce.mean > 0),
-    some: () => "The time until a batch is safe.",
-    none: () => "Nobody produces just now.",
+    some: () => "Mean commit latency.",
+    none: () => "No produce requests.",
   });
 
 const lagging = () =>
-  ranking("Groups behind", {
+  ranking("Consumer lag", {
     link: (name) => `#/groups/${part(name)}`,
     tone: "most",
     track: (group) => group.lag,
     order: (group) => group.lag.latest,
     value: (group) => span(group.lag.latest),
     items: () => [...live.groups.values()].filter((group) => group.lag.latest >= 1000),
-    some: ({ length }) =>
-      `${number(length, "group")} ${either(length, "is", "are")} more than a second behind.`,
-    none: () => (live.groups.size ? "All groups keep up." : "No lag is known."),
+    some: ({ length }) => `${number(length, "group")} with a lag over 1 s.`,
+    none: () => (live.groups.size ? "No group has a lag over 1 s." : "No committed offsets."),
   });
-
-const nameOf = (server) => live.servers.get(server)?.figures.name || `server ${server}`;
 
 function machines() {
   const part = new Part("Servers and disks", { class: "wide" });
@@ -2521,7 +2947,7 @@ function machines() {
   const rows = new Rows(list, {
     key: (server) => server.figures.server,
     make: ({ figures }) => {
-      const row = h("li", h("a", { href: "#/servers" }, nameOf(figures.server)));
+      const row = h("li", h("a", { href: "#/servers" }, serverName(figures.server)));
       Object.assign(row, {
         disk: new Meter(),
         free: h("span"),
@@ -2540,7 +2966,7 @@ function machines() {
       const isMissing = live.missing.includes(figures.server);
       row.classList.toggle("gone", isMissing);
       row.disk.set(figures);
-      say(row.free, isMissing ? "does not answer" : `${bytes(figures.disk_free_bytes)} free`);
+      say(row.free, isMissing ? "not responding" : `${bytes(figures.disk_free_bytes)} free`);
       row.processor.update(isMissing ? undefined : processor);
       say(row.load, isMissing ? "" : load(processor));
       say(row.memory, isMissing ? "" : use(figures));
@@ -2554,15 +2980,25 @@ function machines() {
     const servers = [...live.servers.values(), ...unknown];
     rows.show(servers.sort((one, other) => one.figures.server - other.figures.server));
     const tight = servers.map(({ figures }) => figures).filter(({ disk }) => disk && disk !== "ok");
-    const silent = live.missing.length ? `Without an answer: ${live.missing.map(nameOf).join(", ")}. ` : "";
+    const silent = live.missing.length ? `Not responding: ${live.missing.map(serverName).join(", ")}. ` : "";
     const room = tight.length
-      ? `Little room on ${tight.map(({ name }) => name).join(", ")}.`
-      : "The disks have room.";
+      ? `Low disk space on ${tight.map(({ name }) => name).join(", ")}.`
+      : "Disk space is sufficient.";
     part.say(`${silent}${room}`);
   }];
 }
 
+/** The first page for a caller without DESCRIBE on the cluster. */
+function restrictedOverview(view, signal) {
+  const intro = new Part("Overview", { class: "page intro" });
+  intro.heading.replaceWith(h("h1", "Overview"));
+  intro.say("The topics and consumer groups that you have access to.");
+  view.append(intro.node, groupTable(signal), topicList(new Part("Topics"), signal));
+  return "Overview";
+}
+
 export function overview(view, { signal }) {
+  if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
   const parts = [traffic(), latency(), busiest(), slowest(), lagging(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));
@@ -2581,8 +3017,324 @@ export function overview(view, { signal }) {
 
 """#),
         ConsoleFile(
+            path: "/console/partitions.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""e7a829d2176058fc""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The first tab of a topic: offsets and replicas of its partitions, its consumer groups and its throughput.
+
+import { follow } from "./api.js";
+import { TimeChart } from "./charts.js";
+import { DataTable, showFacts } from "./data-table.js";
+import { h, Part, part } from "./dom.js";
+import { live, Track, watch } from "./figures.js";
+import { bytes, count, setting, short, span } from "./format.js";
+import { groupTable } from "./group-table.js";
+import { may } from "./session.js";
+import { topicSettings } from "./settings.js";
+
+/**
+ * A standalone server lists no replicas. The offsets are -1 if no replica is reachable.
+ * @typedef {{number: number, log_start_offset: number, high_watermark: number, size_bytes: number,
+ *   state: string, leader: string, replicas: string[], in_sync_replicas: string[]}} Partition
+ * @typedef {{topic: {settings: import("./settings.js").Setting[]}, partitions: Partition[]}} Description
+ */
+
+/** @param {Partition} partition */
+const isKnown = (partition) => partition.high_watermark >= 0;
+
+/** @param {Partition} partition */
+const records = (partition) => partition.high_watermark - partition.log_start_offset;
+
+/** @param {Partition} partition */
+function status({ state, leader, replicas, in_sync_replicas: inSync }) {
+  if (state === "elsewhere" || replicas.length && !leader) return h("b.bad", "offline");
+  if (state !== "online") return h("b.bad", state);
+  return inSync.length < replicas.length ? h("b.warning", "under-replicated") : state;
+}
+
+/** @param {Partition} partition */
+function inSyncReplicas({ replicas, in_sync_replicas: inSync }) {
+  if (replicas.length === 0) return "this server";
+  const lagging = replicas.filter((name) => !inSync.includes(name)).join(", ");
+  return [inSync.join(", ") || "none", lagging && h("small.bad", `out of sync: ${lagging}`)];
+}
+
+/** @type {import("./data-table.js").Column<Partition>[]} */
+const COLUMNS = [
+  ["Partition", ({ number }) => number],
+  ["Start offset", (each) => (isKnown(each) ? count(each.log_start_offset) : "–"), "number"],
+  ["End offset", (each) => (isKnown(each) ? count(each.high_watermark) : "–"), "number"],
+  ["Records", (each) => (isKnown(each) ? count(records(each)) : "–"), "number extra"],
+  ["Size", (each) => (isKnown(each) ? bytes(each.size_bytes) : "–"), "number"],
+  ["Leader", ({ leader, replicas }) => (replicas.length ? leader || "none" : "this server"), "nowrap"],
+  ["In-sync replicas", inSyncReplicas, "nowrap"],
+  ["Status", status, "nowrap"],
+];
+
+/** @param {Description} description */
+function facts({ topic, partitions }) {
+  const values = new Map(topicSettings({ topic }).map(({ name, value }) => [name, value]));
+  const policy = values.get("cleanup.policy"), bound = partitions.every(isKnown) ? "" : "≥ ";
+  const limits = [["retention.ms", ""], ["retention.bytes", " per partition"]]
+    .filter(([name]) => policy?.includes("delete") && values.get(name) !== "-1")
+    .map(([name, scope]) => setting(name, values.get(name)) + scope);
+  return {
+    Partitions: count(partitions.length),
+    "Replication factor": count(Math.min(...partitions.map(({ replicas }) => replicas.length || 1))),
+    Records: bound + count(partitions.reduce((sum, each) => sum + records(each), 0)),
+    Size: bound + bytes(partitions.reduce((sum, each) => sum + each.size_bytes, 0)),
+    "Cleanup policy": policy,
+    Retention: policy && (limits.join(" or ") || "unlimited"),
+  };
+}
+
+/**
+ * @param {string} name
+ * @param {AbortSignal} signal
+ */
+function throughput(name, signal) {
+  const content = new Part("Throughput");
+  const chart = new TimeChart(`Records in and out of ${name}. Arrow keys show earlier values.`, [
+    { name: "in", tone: "in", track: new Track() },
+    { name: "out", tone: "out", track: new Track(), down: true },
+  ], (/** @type {number} */ value) => `${short(value)}/s`);
+  content.body.append(chart.node);
+  watch(signal, () => {
+    const topic = live.topics.get(name);
+    if (live.error) return content.fail(live.error);
+    if (!topic) return content.say("Measuring…");
+    for (const line of chart.lines) line.track = topic[line.tone];
+    chart.update();
+    const latency = topic.produce.mean > 0 ? ` Commit latency: ${span(topic.produce.mean)}.` : "";
+    content.say(`${short(topic.in.latest)} records/s in, ${short(topic.out.latest)} records/s out.${latency}`);
+  });
+  return content.node;
+}
+
+/**
+ * @param {HTMLElement} view
+ * @param {string} name
+ * @param {AbortSignal} signal
+ */
+export function partitions(view, name, signal) {
+  const content = new Part("Summary", { class: "page tab bare" }), summary = h("dl.facts");
+  const list = new Part("Partitions", { class: "bare" });
+  const table = new DataTable("Partitions", ({ number }) => String(number), COLUMNS);
+  list.body.append(table.node);
+  const traffic = may("DESCRIBE") ? throughput(name, signal) : "";
+  content.body.append(summary, h(traffic ? "div.grid" : "div", traffic, groupTable(signal, name)), list.node);
+  view.append(content.node);
+  follow(content, 5, signal, `topics/${part(name)}`, (/** @type {Description} */ description) => {
+    content.say("");
+    showFacts(summary, facts(description));
+    table.show(description.partitions);
+  });
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/produce.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""6e05469c335bb05c""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The dialog that produces a record.
+
+import { ask } from "./api.js";
+import { dialog, field, h, InputError, part, select } from "./dom.js";
+import { decode, encode, utf8 } from "./encoding.js";
+import { integer } from "./format.js";
+
+/**
+ * The partition that Kafka's default partitioner chooses for a key, as in CordwoodClient's `Partitioner`.
+ * @param {Uint8Array} key
+ * @param {number} count
+ */
+export function partitionOf(key, count) {
+  const multiply = (/** @type {number} */ value) => Math.imul(value, 0x5bd1e995);
+  let hash = 0x9747b28c ^ key.length;
+  for (let start = 0; start < key.length; start += 4) {
+    const word = key.subarray(start, start + 4).reduceRight((high, byte) => high << 8 | byte, 0);
+    const mixed = multiply(word);
+    hash = start + 4 <= key.length ? multiply(hash) ^ multiply(mixed ^ mixed >>> 24) : multiply(hash ^ word);
+  }
+  hash = multiply(hash ^ hash >>> 13);
+  return ((hash ^ hash >>> 15) & 0x7fffffff) % count;
+}
+
+/** @param {string} text */
+function parseHeaders(text) {
+  return text.split("\n").filter((line) => line.trim()).map((line) => {
+    const end = line.indexOf("=");
+    if (end < 1) throw new InputError(`The header "${line}" must have the form name=value.`);
+    return { name: line.slice(0, end), value: encode(utf8(line.slice(end + 1))) };
+  });
+}
+
+/** @param {string} text */
+function parseBase64(text) {
+  try {
+    return decode(text);
+  } catch {
+    throw new InputError("The key and the value must be valid base64.");
+  }
+}
+
+/**
+ * @param {string} topic
+ * @param {Uint8Array | undefined} key
+ */
+async function choosePartition(topic, key) {
+  const count = (await ask(`topics/${part(topic)}`)).topic.partition_count;
+  return key ? partitionOf(key, count) : Math.floor(Math.random() * count);
+}
+
+/**
+ * @param {string} topic
+ * @param {(partition: number, offset: number) => void} onProduced
+ */
+export function produce(topic, onProduced) {
+  const key = h("input", { placeholder: "null" }), value = h("textarea", { rows: 6 });
+  const tombstone = h("input", { type: "checkbox", onchange: () => value.disabled = tombstone.checked });
+  const headers = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
+  const chosen = h("input", { inputmode: "numeric", placeholder: "by key hash, or random" });
+  const encoding = select({}, { text: "Text (UTF-8)", base64: "Base64" });
+  const fields = [
+    field("Key", key),
+    field("Value", value),
+    h("label.check", tombstone, "Null value (tombstone)"),
+    field("Headers", headers),
+    h("div.pair", field("Partition", chosen), field("Key and value encoding", encoding)),
+  ];
+  dialog(`Produce to ${topic}`, fields, "Produce", async () => {
+    const parse = encoding.value === "text" ? utf8 : parseBase64;
+    const keyBytes = key.value ? parse(key.value) : undefined;
+    const record = {
+      key: keyBytes && encode(keyBytes),
+      value: tombstone.checked ? undefined : encode(parse(value.value)),
+      headers: parseHeaders(headers.value),
+    };
+    const partition = chosen.value.trim()
+      ? integer("The partition", chosen.value)
+      : await choosePartition(topic, keyBytes);
+    const body = { partition: { topic, partition }, records: [record] };
+    onProduced(partition, (await ask("records", { method: "POST", body })).base_offset);
+  });
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/quotas.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""b382eaca6a7a7760""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Lists, sets and removes client quotas.
+
+import { AccessList } from "./access-list.js";
+import { DataTable } from "./data-table.js";
+import { confirmAction, dialog, field, h, InputError, select } from "./dom.js";
+import { commas, integer, number, plain, setting } from "./format.js";
+
+/**
+ * @typedef {{user?: string, client_id?: string, address?: string, kind: string, limit: number}} Quota
+ * @typedef {(quota: Quota) => Promise<void>} Save
+ */
+
+const CONNECTIONS = "connection_creation_rate";
+/** @type {Record<string, string>} */
+const KINDS = {
+  producer_byte_rate: "Produce rate",
+  consumer_byte_rate: "Fetch rate",
+  [CONNECTIONS]: "Connection rate",
+};
+const LIMIT_HINT = "Bytes, such as 10 MiB, or a number of connections.";
+
+/** @param {Quota} quota */
+function quotaText({ kind, user, client_id: client, address }) {
+  const names = Object.entries({ user, "client id": client, address })
+    .map(([label, name]) => name !== undefined && `${label} ${JSON.stringify(name)}`);
+  return `${KINDS[kind] ?? kind} for ${commas(...names)}`;
+}
+
+/** @type {import("./data-table.js").Column<Quota>[]} */
+const COLUMNS = [
+  ["Quota", ({ kind }) => KINDS[kind] ?? kind, "nowrap"],
+  ["User", ({ user }) => user ?? "–"],
+  ["Client id", (quota) => quota.client_id ?? "–"],
+  ["IP address", ({ address }) => address ?? "–", "nowrap"],
+  ["Limit", ({ kind, limit }) =>
+    `${kind === CONNECTIONS ? number(limit, "connection") : setting("bytes", String(limit))}/s`, "number"],
+];
+
+/**
+ * @param {string} kind
+ * @param {string} text
+ */
+function parseLimit(kind, text) {
+  const limit = integer("The limit", kind === CONNECTIONS ? text : plain("bytes", text));
+  // The API would remove the quota for 0.
+  if (limit < 1) throw new InputError("The limit must be at least 1.");
+  return limit;
+}
+
+/** @param {Save} save */
+function add(save) {
+  const user = h("input"), client = h("input"), address = h("input", { disabled: true }), limit = h("input");
+  const kind = select({}, KINDS);
+  kind.addEventListener("input", () => {
+    user.disabled = client.disabled = kind.value === CONNECTIONS;
+    address.disabled = !user.disabled;
+  });
+  const read = (/** @type {HTMLInputElement} */ input) => !input.disabled && input.value.trim() || undefined;
+  dialog(
+    "Set a quota",
+    [
+      h("p.words", "* sets the default for each user, client id or address."),
+      field("Type", kind),
+      h("div.pair", field("User", user), field("Client id", client)),
+      field("IP address", address),
+      field("Limit per second", limit, LIMIT_HINT),
+    ],
+    "Save",
+    () => {
+      const subject = { user: read(user), client_id: read(client), address: read(address) };
+      return save({ ...subject, kind: kind.value, limit: parseLimit(kind.value, limit.value) });
+    },
+    { ready: () => [user, client, address].some(read) && Boolean(read(limit)) },
+  );
+}
+
+/**
+ * @param {Quota} quota
+ * @param {Save} save
+ */
+function edit(quota, save) {
+  const limit = h("input", { value: quota.limit });
+  const submit = () => save({ ...quota, limit: parseLimit(quota.kind, limit.value) });
+  dialog(quotaText(quota), [field("Limit per second", limit, LIMIT_HINT)], "Save", submit);
+}
+
+/** @param {AbortSignal} signal */
+export function quotas(signal) {
+  const list = new AccessList("Quotas", "DESCRIBE_CONFIGS");
+  /** @type {Save} */
+  const save = (quota) => list.change("PATCH", "quotas", { quotas: [quota] });
+  const table = new DataTable("Quotas", quotaText, COLUMNS, {
+    Change: (quota) => edit(quota, save),
+    Remove: (quota) =>
+      confirmAction("Remove a quota", quotaText(quota), "Remove quota", () => save({ ...quota, limit: 0 })),
+  });
+  list.addButton("Set quota", () => add(save));
+  return list.start("quotas", signal, [table.node], ({ quotas: all }) => {
+    table.show(all);
+    return all.length ? `${number(all.length, "quota")}. Limits apply per server.` : "No quotas.";
+  });
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/reader.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""31881ad6a2d03d12""#,
+            etag: #""c03a90632799cf35""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Reads records of one or several partitions, in both directions.
@@ -2626,13 +3378,8 @@ export class Reader {
     );
     const place = this.places.get(partition);
     place.end = answer.high_watermark;
-    for (const record of answer.records) this.#label(record, partition);
+    for (const record of answer.records) record.partition = partition;
     return answer;
-  }
-
-  #label(record, partition) {
-    record.partition = partition;
-    record.several = this.places.size > 1;
   }
 
   /** Reads each partition, and puts the records in order. */
@@ -2702,7 +3449,7 @@ export class Reader {
       this.places.set(partition, place = { first: records[0]?.offset ?? next, next: -1, start: 0, end });
     }
     const fresh = records.filter((record) => record.offset >= place.next);
-    for (const record of fresh) this.#label(record, partition);
+    for (const record of fresh) record.partition = partition;
     place.next = Math.max(place.next, next);
     place.end = end;
     return fresh;
@@ -2725,35 +3472,160 @@ export class Reader {
 
 """#),
         ConsoleFile(
+            path: "/console/record-filter.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""02c978b08791394b""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Filters records by key, header or JSON field.
+
+import { h, searchField, select } from "./dom.js";
+import { decode, lenient } from "./encoding.js";
+
+/**
+ * A record as the API returns it, with bytes in base64.
+ * @typedef {{partition: number, offset: number, timestamp_ms?: number, key?: string, value?: string,
+ *   headers: {name: string, value?: string}[]}} LogRecord
+ */
+
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** @param {string | undefined} base64 */
+const texts = (base64) => (base64 === undefined ? [] : [lenient.decode(decode(base64))]);
+
+/**
+ * The scalars at or below a dotted path. An array is indexed by a number, or else searched as a whole.
+ * @param {unknown} node
+ * @param {string} path
+ * @returns {string[]}
+ */
+function scalars(node, path) {
+  if (node === null || typeof node !== "object") return path ? [] : [String(node)];
+  const searchesAll = !path || Array.isArray(node) && !/^\d+(\.|$)/.test(path);
+  return Object.entries(node).flatMap(([name, child]) => {
+    if (searchesAll) return scalars(child, path);
+    return path === name || path.startsWith(`${name}.`) ? scalars(child, path.slice(name.length + 1)) : [];
+  });
+}
+
+/**
+ * @param {string} source
+ * @param {string} path
+ */
+function jsonField(source, path) {
+  try {
+    // The expression takes linear time only on valid JSON.
+    JSON.parse(source);
+    // Numbers are parsed as strings, so that 64-bit ids keep all their digits.
+    const quoted = source.replace(STRING_OR_NUMBER, (token) => (token[0] === '"' ? token : `"${token}"`));
+    return scalars(JSON.parse(quoted), path);
+  } catch {
+    // A value that is not JSON, or is nested too deeply, has no fields.
+    return [];
+  }
+}
+
+/** @type {Record<string, (record: LogRecord, name: string) => string[]>} */
+const CANDIDATES = {
+  all: ({ key, value, headers }) => [
+    ...texts(key),
+    ...texts(value),
+    ...headers.flatMap((header) => [header.name, ...texts(header.value)]),
+  ],
+  key: ({ key }) => texts(key),
+  header: ({ headers }, name) =>
+    headers.filter((header) => !name || header.name === name).flatMap(({ value }) => texts(value ?? "")),
+  json: ({ value }, path) => texts(value).flatMap((source) => jsonField(source, path)),
+};
+
+/** The controls of a filter, and its test. */
+export class RecordFilter {
+  /**
+   * @param {URLSearchParams} query The initial state, as `save` writes it.
+   * @param {() => void} onChange
+   */
+  constructor(query, onChange) {
+    this.inputs = {
+      by: select({ "aria-label": "Filter by" }, {
+        all: "Whole record",
+        key: "Key",
+        header: "Header",
+        json: "JSON field",
+      }),
+      name: h("input"),
+      match: select({ "aria-label": "Comparison" }, { contains: "contains", equals: "equals" }),
+      search: searchField("Search records"),
+    };
+    for (const [name, input] of Object.entries(this.inputs)) {
+      input.value = query.get(name) ?? "";
+      if (input.selectedIndex < 0) input.selectedIndex = 0;
+      input.addEventListener("input", () => {
+        this.labelName();
+        onChange();
+      });
+    }
+    this.labelName();
+    this.node = h("div.filter", { role: "search" }, Object.values(this.inputs));
+  }
+
+  labelName() {
+    const { by, name } = this.inputs;
+    name.hidden = by.value !== "header" && by.value !== "json";
+    name.setAttribute("aria-label", by.value === "json" ? "Field path" : "Header name");
+    name.placeholder = by.value === "json" ? "Path, e.g. user.id" : "Header name";
+  }
+
+  get isActive() {
+    const { name, search } = this.inputs;
+    return search.value !== "" || !name.hidden && name.value !== "";
+  }
+
+  /**
+   * The records that match. Without a search text, the header or field only has to exist.
+   * @param {LogRecord[]} records
+   */
+  apply(records) {
+    if (!this.isActive) return records;
+    const { by, name, match, search } = this.inputs;
+    const exact = match.value === "equals" && search.value, fragment = search.value.trim().toLowerCase();
+    return records.filter((record) =>
+      CANDIDATES[by.value](record, name.value).some((text) =>
+        exact ? text === exact : text.toLowerCase().includes(fragment)
+      )
+    );
+  }
+
+  /** @param {URLSearchParams} query */
+  save(query) {
+    if (!this.isActive) return;
+    for (const [name, input] of Object.entries(this.inputs)) {
+      if (input.value && !input.hidden) query.set(name, input.value);
+    }
+  }
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/records.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""10bd70ebf0fcf724""#,
+            etag: #""f33b04cbbceddd31""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
 
 import { bytes, count, time } from "./format.js";
 import { copyButton, h, mark, say } from "./dom.js";
+import { decode, lenient, validText } from "./encoding.js";
 
 /** The bytes of a row that are looked at. */
 const PREVIEW_BYTES = 240;
 /** The bytes of a value that are written into the page. A copy has all. */
 const SHOWN_BYTES = 200_000, HEX_BYTES = 16_384;
 
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
 const CONTROLS = /[\u0000-\u0008\u000e-\u001f\u007f]/;
-
-/** The bytes that base64 stands for. */
-export const decode = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 
 /** The text that bytes are, or undefined. */
 function text(content) {
-  try {
-    const found = strict.decode(content);
-    return CONTROLS.test(found) ? undefined : found;
-  } catch {
-    return undefined;
-  }
+  const found = validText(content);
+  return CONTROLS.test(found ?? "") ? undefined : found;
 }
 
 /** Bytes as hexadecimal digits. */
@@ -2761,7 +3633,7 @@ export const hex = (content) => Array.from(content, (byte) => byte.toString(16).
 
 /** The beginning of some bytes on one line, and whether they are text. */
 function preview(base64) {
-  if (base64 === undefined) return { words: "none", kind: "none" };
+  if (base64 === undefined) return { words: "null", kind: "none" };
   const content = decode(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
   // The cut may be within a character.
   for (let cut = 0; cut < 4; cut += 1) {
@@ -2771,15 +3643,6 @@ function preview(base64) {
     }
   }
   return { words: hex(content.subarray(0, 40)), kind: "hex" };
-}
-
-/** Whether key, value or a header contain the words. They are in lower case. */
-export function contains(record, words) {
-  const fields = [record.value, record.key, ...record.headers.map((header) => header.value)];
-  const texts = fields.filter((field) => field !== undefined).map((field) => lenient.decode(decode(field)));
-  return [...texts, ...record.headers.map((header) => header.name)].some((text) =>
-    text.toLowerCase().includes(words)
-  );
 }
 
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\],]|[^\s"{}[\],:]+/g;
@@ -2842,7 +3705,7 @@ function reading(label, base64, absent) {
     buttons.forEach((button) => mark(button, "aria-pressed", button.textContent === name));
     pre.replaceChildren(...views[name]());
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
-    say(rest, content.length > limit ? `The first ${bytes(limit)} of ${bytes(content.length)}.` : "");
+    say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
   };
   show(views.JSON ? "JSON" : found === undefined ? "Hex" : "Text");
   return h(
@@ -2873,10 +3736,10 @@ export function details(record, close) {
     h(
       "p.words",
       `Partition ${record.partition}, `,
-      record.timestamp_ms === undefined ? "without a time" : time(record.timestamp_ms),
+      record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
-    reading("Value", record.value, "None. In a compacted topic, this deletes the key."),
-    reading("Key", record.key, "None."),
+    reading("Value", record.value, "Null (tombstone). In a compacted topic, this deletes the key."),
+    reading("Key", record.key, "Null."),
     h(
       "section",
       h("h3", "Headers"),
@@ -2899,6 +3762,13 @@ export class RecordList {
       "div",
       { class: "records", role: "listbox", tabindex: 0, "aria-label": "Records" },
       this.space,
+    );
+    const headings = ["Timestamp", "Partition", "Offset"].map((title) => h("span", title));
+    this.frame = h(
+      "div",
+      { hidden: true },
+      h("div.headings", headings, h("span.key", "Key"), h("span.value", "Value")),
+      this.node,
     );
     this.node.addEventListener("scroll", () => this.draw(), { passive: true });
     this.node.addEventListener("keydown", (event) => this.#key(event));
@@ -2981,6 +3851,7 @@ export class RecordList {
       "div",
       { role: "option", id: `record-${this.#made += 1}` },
       h("time"),
+      h("span"),
       h("b"),
       h("span.key"),
       h("span.value"),
@@ -2991,9 +3862,10 @@ export class RecordList {
 
   #fill(row, record) {
     row.record = record;
-    const [at, place, key, value] = row.children;
+    const [at, partition, offset, key, value] = row.children;
     say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
-    say(place, record.several ? `${record.partition}: ${record.offset}` : record.offset);
+    say(partition, record.partition);
+    say(offset, record.offset);
     for (const [cell, content] of [[key, record.key], [value, record.value]]) {
       const { words, kind } = preview(content);
       say(cell, words);
@@ -3005,7 +3877,7 @@ export class RecordList {
 """#),
         ConsoleFile(
             path: "/console/replication.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""c61c553a9c823bca""#,
+            etag: #""e04810ea9a3a3a41""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // A picture of how records get from leaders to their followers.
@@ -3017,6 +3889,8 @@ import { h, mark, Part, part, Rows, say, svg } from "./dom.js";
 import { isOwn } from "./topics.js";
 
 const WIDTH = 520, HEIGHT = 300;
+/** Leaves room for the labels of the outer servers. */
+const VIEW_BOX = `0 -22 ${WIDTH} ${HEIGHT + 30}`;
 
 /** The servers as cut logs, and an arrow from each leader to its followers. */
 class Picture {
@@ -3029,7 +3903,7 @@ class Picture {
     this.nodes = svg("g");
     this.node = svg(
       "svg",
-      { class: "replication", viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": "Replication" },
+      { class: "replication", viewBox: VIEW_BOX, role: "img", "aria-label": "Replication" },
       svg(
         "defs",
         ["good", "behind", "away"].map((tone) =>
@@ -3095,13 +3969,17 @@ class Picture {
   #drawServer(server, [x, y], leads) {
     let made = this.#nodes.get(server.number);
     if (!made) {
-      made = { rings: svg("g"), name: svg("text", { y: 46 }), leads: svg("text", { y: 61, class: "small" }) };
+      made = { rings: svg("g"), name: svg("text"), leads: svg("text.small") };
       made.node = svg("g", made.rings, made.name, made.leads);
       this.#nodes.set(server.number, made);
       this.nodes.append(made.node);
     }
     mark(made.node, "transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
     mark(made.node, "class", server.state === "connected" ? "log" : "log away");
+    // Labels face away from the arrows.
+    const top = y < HEIGHT / 3 ? -51 : 46;
+    mark(made.name, "y", top);
+    mark(made.leads, "y", top + 15);
     // A ring for each partition that it leads here, as far as there is room.
     const rings = Math.min(7, Math.max(1, leads));
     if (made.rings.childElementCount !== rings + 1) {
@@ -3118,7 +3996,7 @@ class Picture {
     say(made.name, server.name);
     say(
       made.leads,
-      server.state === "connected" ? `leads ${count(leads)}` : server.state,
+      server.state === "connected" ? number(leads, "leader") : server.state,
     );
   }
 
@@ -3144,7 +4022,7 @@ class Picture {
     const [x, y] = at(length / 2, bend + 12 + 26 * Math.abs(uy)).split(" ");
     mark(text, "x", x);
     mark(text, "y", y);
-    say(text, isAway || lag > 1000 ? `${short(lag)} behind` : "");
+    say(text, isAway || lag > 1000 ? `lag ${short(lag)}` : "");
   }
 }
 
@@ -3154,10 +4032,10 @@ function replicaRow({ partition }) {
 }
 
 function changeReplicas(row, { replicas }, name) {
-  const text = replicas.map(({ server, role, lag_records: lag }) => {
+  const text = replicas.map(({ server, role, lag_records: lag, in_sync: isInSync }) => {
     if (role === "leader") return name(server);
-    const state = lag > 0 ? `${short(lag)} behind` : "has all";
-    return commas(`${name(server)} ${state}`, role === "learner" && "being built");
+    const state = lag > 0 ? `lag ${short(lag)}` : isInSync ? "in sync" : "out of sync";
+    return commas(`${name(server)} ${state}`, role === "learner" && "learner");
   });
   if (row.told === text.join()) return;
   row.told = text.join();
@@ -3186,7 +4064,7 @@ export function replication(view, signal, query, state) {
     make: replicaRow,
     change: (row, partition) => changeReplicas(row, partition, name),
   });
-  content.heading.after(h("label.choice", "of the topic", input, names));
+  content.heading.after(h("label.choice", "of topic", input, names));
   content.body.append(h("div.two", picture.node, h("div", body, rows.more)));
   view.append(content.node);
   const refresh = follow(
@@ -3208,10 +4086,10 @@ export function replication(view, signal, query, state) {
     );
     const late = followers.filter((replica) => !replica.in_sync);
     const places = [...new Set(late.map(({ server }) => name(server)))].join(", ");
-    let words = "All followers keep up with their leaders.";
-    if (followers.length === 0) words = "There is one copy of each partition.";
+    let words = "All replicas are in sync.";
+    if (followers.length === 0) words = "Replication factor: 1.";
     if (late.length) {
-      words = `${count(late.length)} of ${number(followers.length, "copy", "copies")} behind, on ${places}.`;
+      words = `${count(late.length)} of ${number(followers.length, "follower")} out of sync, on ${places}.`;
     }
     content.say(words);
     mark(picture.node, "aria-label", words);
@@ -3235,8 +4113,289 @@ export function interesting(topics) {
 
 """#),
         ConsoleFile(
+            path: "/console/reset-offsets.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""a23d2da3ced25c8c""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The dialog that resets a group's offsets. A dry run of the same request must come first.
+
+import { ask } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { complaint, dialog, field, h, InputError, part, select } from "./dom.js";
+import { count, integer } from "./format.js";
+
+/** @typedef {{partition: {topic: string, partition: number}, old_offset?: number, new_offset: number}} Reset */
+
+/** @param {Reset} reset */
+function effect({ old_offset: before, new_offset: after }) {
+  if (before === undefined) return "first commit";
+  if (after === before) return "unchanged";
+  return after < before ? `replays ${count(before - after)}` : `skips ${count(after - before)}`;
+}
+
+/** @type {import("./data-table.js").Column<Reset>[]} */
+const COLUMNS = [
+  ["Topic", ({ partition }) => partition.topic],
+  ["Partition", ({ partition }) => partition.partition, "number"],
+  ["Current", (reset) => count(reset.old_offset), "number"],
+  ["New", (reset) => count(reset.new_offset), "number"],
+  ["Effect", effect, "number"],
+];
+
+/**
+ * The fields of the dialog, and the request that they describe.
+ * @param {string[]} topics
+ */
+function resetForm(topics) {
+  const topic = h("input", { list: "group-topics", placeholder: "all with offsets" });
+  const partitions = h("input", { placeholder: "all, or e.g. 0, 2" });
+  const target = select({}, {
+    earliest: "Earliest offset",
+    latest: "Latest offset",
+    offset: "Specific offset",
+    timestamp_ms: "Timestamp",
+    shift: "Shift from current",
+  });
+  /** @type {Record<string, HTMLLabelElement & {control: HTMLInputElement}>} */
+  const values = {
+    offset: field("Offset", h("input", { inputmode: "numeric" })),
+    timestamp_ms: field("Local time", h("input", { type: "datetime-local", step: 1 })),
+    shift: field("Shift by", h("input", { placeholder: "e.g. -100" })),
+  };
+  const update = () => {
+    for (const [name, label] of Object.entries(values)) label.hidden = name !== target.value;
+    partitions.disabled = !topic.value.trim();
+  };
+  const position = () => {
+    const text = values[target.value]?.control.value;
+    if (text === undefined) return {};
+    if (target.value !== "timestamp_ms") return integer(`The ${target.value}`, text);
+    if (!text) throw new InputError("Enter a date and a time.");
+    return new Date(text).getTime();
+  };
+  const numbers = () =>
+    String(partitions.value).split(/[\s,]+/).filter(Boolean).map((text) => integer("A partition", text));
+  update();
+  return {
+    node: h(
+      "div.pair",
+      { oninput: update },
+      [field("Topic", topic), field("Partitions", partitions), field("Reset to", target)],
+      Object.values(values),
+      h("datalist", { id: "group-topics" }, topics.map((value) => h("option", { value }))),
+    ),
+    request: () => ({
+      topics: partitions.disabled ? [] : [{ topic: topic.value.trim(), partitions: numbers() }],
+      [target.value]: position(),
+    }),
+  };
+}
+
+/**
+ * @param {string} group
+ * @param {string[]} topics The topics to suggest.
+ * @param {(resets: Reset[]) => void} onReset
+ */
+export function resetOffsets(group, topics, onReset) {
+  const form = resetForm(topics), result = h("div", { "aria-live": "polite" });
+  const table = new DataTable("Preview", ({ partition }) => JSON.stringify(partition), COLUMNS);
+  /** @param {boolean} dry_run */
+  const send = async (dry_run) => {
+    const body = { ...form.request(), dry_run };
+    return (await ask(`groups/${part(group)}/reset-offsets`, { method: "POST", body })).resets;
+  };
+  let version = 0;
+  const discardPreview = () => {
+    result.replaceChildren();
+    return version += 1;
+  };
+  form.node.addEventListener("input", discardPreview);
+  const preview = async () => {
+    const requested = discardPreview();
+    updateButton();
+    try {
+      const resets = await send(true);
+      if (requested !== version) return;
+      table.show(resets);
+      result.append(resets.length ? table.node : "No committed offsets to reset. Enter a topic.");
+    } catch (error) {
+      if (requested === version) result.append(complaint(error));
+    }
+    updateButton();
+  };
+  const updateButton = dialog(
+    `Reset offsets of ${group}`,
+    [
+      h("p.words", "Stop the group's consumers first. The preview changes nothing."),
+      form.node,
+      h("p", h("button", { onclick: preview }, "Preview")),
+      result,
+    ],
+    "Reset offsets",
+    async () => onReset(await send(false)),
+    { danger: true, ready: () => table.node.isConnected },
+  );
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/rules.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""fbafcf180caf9329""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Lists, adds, removes and tests access rules (ACLs).
+
+import { AccessList } from "./access-list.js";
+import { ask } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { complaint, confirmAction, dialog, field, h, Part, searchField, select } from "./dom.js";
+import { number } from "./format.js";
+
+/**
+ * @typedef {{effect: string, principal: string, operation: string, resource_type: string, name: string,
+ *   prefix: boolean, host: string}} Rule
+ * @typedef {import("./access-list.js").Change} Change
+ */
+
+/** @type {Record<string, string>} */
+const RESOURCES = { TOPIC: "topic", GROUP: "group", TRANSACTIONAL_ID: "transactional id", CLUSTER: "cluster" };
+
+const CONFIGS = ["DESCRIBE_CONFIGS", "ALTER_CONFIGS"];
+/** @type {Record<string, string[]>} */
+const OPERATIONS = {
+  TOPIC: ["READ", "WRITE", "DESCRIBE", "CREATE", "DELETE", "ALTER", ...CONFIGS],
+  GROUP: ["READ", "DESCRIBE", "DELETE", ...CONFIGS],
+  TRANSACTIONAL_ID: ["WRITE", "DESCRIBE"],
+  CLUSTER: ["DESCRIBE", "CREATE", "DELETE", "ALTER", ...CONFIGS, "CLUSTER_ACTION", "IDEMPOTENT_WRITE"],
+};
+
+/** @param {Rule} rule */
+const ruleText = ({ effect, principal, operation, resource_type: type, name, prefix, host }) =>
+  `${effect} ${JSON.stringify(principal)} ${operation} on ${RESOURCES[type] ?? type}` +
+  `${prefix ? " prefix" : ""} ${JSON.stringify(name)}${host === "*" ? "" : ` from ${host}`}`;
+
+/** @type {import("./data-table.js").Column<Rule>[]} */
+const COLUMNS = [
+  ["Principal", ({ principal }) => principal],
+  ["Effect", ({ effect }) => (effect === "DENY" ? h("b.bad", effect) : effect), "nowrap"],
+  ["Operation", ({ operation }) => operation, "nowrap"],
+  ["Resource type", ({ resource_type: type }) => RESOURCES[type] ?? type, "nowrap"],
+  ["Resource name", ({ name }) => name],
+  ["Pattern", ({ prefix }) => (prefix ? "prefixed" : "literal"), "nowrap"],
+  ["Host", ({ host }) => host, "nowrap"],
+];
+
+/**
+ * The fields that a rule and an access check share.
+ * @param {string[]} extraOperations
+ */
+function requestFields(...extraOperations) {
+  const principal = h("input"), name = h("input"), host = h("input", { placeholder: "IP address (optional)" });
+  const type = select({}, RESOURCES), operation = h("select");
+  const update = () => {
+    const choices = [...OPERATIONS[type.value], ...extraOperations], previous = operation.value;
+    operation.replaceChildren(...choices.map((text) => h("option", { selected: text === previous }, text)));
+    name.disabled = type.value === "CLUSTER";
+  };
+  type.addEventListener("input", update);
+  update();
+  return {
+    nodes: [
+      field("Principal", principal),
+      field("Host", host),
+      field("Resource type", type),
+      field("Resource name", name),
+      field("Operation", operation),
+    ],
+    read: () => ({
+      principal: principal.value.trim(),
+      operation: operation.value,
+      resource_type: type.value,
+      name: name.disabled ? "kafka-cluster" : name.value.trim(),
+      host: host.value.trim(),
+    }),
+  };
+}
+
+/** @param {Change} change */
+function add(change) {
+  const { nodes, read } = requestFields("ALL");
+  const effect = select({}, { ALLOW: "ALLOW", DENY: "DENY" });
+  const rule = () => {
+    const { name, ...fields } = read(), prefix = name !== "*" && name.endsWith("*");
+    return { ...fields, effect: effect.value, name: prefix ? name.slice(0, -1) : name, prefix };
+  };
+  dialog(
+    "Add an access rule",
+    [
+      h("p.words", "* matches any principal or resource name. A resource name such as shop-* is a prefix."),
+      h("div.pair", nodes, field("Effect", effect)),
+    ],
+    "Add rule",
+    () => change("POST", "access/rules", { rules: [rule()] }),
+    { ready: () => Boolean(read().principal && read().name) },
+  );
+}
+
+/**
+ * @param {Rule} rule
+ * @param {Change} change
+ */
+function remove(rule, change) {
+  const { prefix, ...fields } = rule, filter = { ...fields, name_match: prefix ? "PREFIXED" : "LITERAL" };
+  const submit = () => change("POST", "access/rules/remove", { filter });
+  confirmAction("Remove an access rule", ruleText(rule), "Remove rule", submit);
+}
+
+/** @param {AbortSignal} signal */
+export function rules(signal) {
+  const list = new AccessList("Access rules (ACLs)", "DESCRIBE"), warnings = h("ul.warning");
+  const table = new DataTable("Access rules", ruleText, COLUMNS, { Remove: (rule) => remove(rule, list.change) });
+  list.addButton("Add rule", () => add(list.change));
+  const search = searchField("Search rules");
+  /** @type {Rule[]} */
+  let all = [];
+  const show = () => {
+    const wanted = search.value.trim().toLowerCase();
+    table.show(all.filter((rule) => ruleText(rule).toLowerCase().includes(wanted)));
+  };
+  search.addEventListener("input", show);
+  return list.start("access/rules", signal, [h("div.tools", search), warnings, table.node], (response) => {
+    all = response.rules;
+    show();
+    warnings.replaceChildren(...response.warnings.map((/** @type {string} */ text) => h("li", `Warning: ${text}`)));
+    return all.length ? `${number(all.length, "rule")}. DENY takes precedence over ALLOW.` : "No rules.";
+  });
+}
+
+/** The form that evaluates the rules for a request. */
+export function accessCheck() {
+  const content = new Part("Check access"), { nodes, read } = requestFields();
+  const result = h("div.answer", { role: "status" });
+  /** @param {Event} event */
+  const onsubmit = async (event) => {
+    event.preventDefault();
+    try {
+      const { allowed, rule, mode, warnings } = await ask(`access/check?${new URLSearchParams(read())}`);
+      result.replaceChildren(
+        allowed ? h("strong.in", "Allowed. ") : h("strong.bad", "Denied. "),
+        rule ? `Matching rule: ${ruleText(rule)}.` : "No rule matches.",
+        mode === "enforce" ? "" : " The rules are not enforced.",
+        ...warnings.map((/** @type {string} */ text) => h("p.warning", `Warning: ${text}`)),
+      );
+    } catch (error) {
+      result.replaceChildren(complaint(error));
+    }
+  };
+  content.say("Shows which rule decides a request.");
+  content.body.append(h("form.tester", { onsubmit }, nodes, h("button", { type: "submit" }, "Check")), result);
+  return content.node;
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/servers.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""db309e6e9074c4aa""#,
+            etag: #""4d6e0db90d9c943b""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The servers: how they are, how they replicate, and what gossip knows.
@@ -3244,19 +4403,19 @@ export function interesting(topics) {
 import { ask, follow } from "./api.js";
 import { Meter, Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { ago, bytes, commas, count, number, rough, short } from "./format.js";
+import { bytes, commas, count, number, rough, short } from "./format.js";
 import { h, Part, Rows, say } from "./dom.js";
 import { interesting, replication } from "./replication.js";
 
 /** The states of servers, in words. */
-const STATES = { connected: "up", silent: "connected, but does not answer", down: "down" };
-const MODES = { maintenance: "in maintenance", draining: "being emptied" };
+const STATES = { connected: "online", silent: "connected, not responding", down: "down" };
+const MODES = { maintenance: "in maintenance", draining: "draining" };
 
 /** How busy a server is, in words. */
 export const load = (processor) =>
-  processor.latest >= 0 ? `${Math.round(processor.latest)} % of a processor` : "";
+  processor.latest >= 0 ? `CPU ${Math.round(processor.latest)}%` : "";
 export const use = (figures) =>
-  `${bytes(figures.memory_bytes)} memory, ${number(figures.connections, "client")}`;
+  `${bytes(figures.memory_bytes)} memory, ${number(figures.connections, "connection")}`;
 
 function serverRow({ number: id }) {
   const row = h("li");
@@ -3287,15 +4446,15 @@ function serverRow({ number: id }) {
 function changeServer(row, server) {
   const own = live.servers.get(server.number), figures = own?.figures, isUp = server.state === "connected";
   say(row.name, server.name);
-  const age = isUp && figures && `for ${rough(figures.uptime_ms)}`;
+  const age = isUp && figures && `uptime ${rough(figures.uptime_ms)}`;
   say(row.state, commas(STATES[server.state] ?? server.state, MODES[server.mode], age));
   row.dataset.state = !isUp ? "error" : server.mode === "open" ? "good" : "warning";
   row.disk.set(server);
-  say(row.room, isUp ? `${bytes(server.disk_free_bytes)} free` : "disk unknown");
+  say(row.room, isUp ? `${bytes(server.disk_free_bytes)} free` : "disk usage unknown");
   row.line.update(isUp ? own?.requests : undefined);
   say(row.load, isUp && own?.requests.latest >= 0 ? `${short(own.requests.latest)} requests/s` : "–");
   say(row.use, isUp && figures ? commas(load(own.processor), use(figures)) : "");
-  say(row.leads, `leads ${count(server.leaders)} of ${number(server.replicas, "partition")}`);
+  say(row.leads, commas(number(server.leaders, "leader"), number(server.replicas, "replica")));
   say(row.place, commas(server.grpc_address, server.rack && `rack ${server.rack}`, server.version));
 }
 
@@ -3309,7 +4468,7 @@ function gossip(view, signal) {
   follow(content, 5, signal, "members", ({ members, gossip: own }) => {
     const alive = members.filter(({ status }) => status === "alive").length;
     const safety = own.encrypted ? "encrypted" : "not encrypted";
-    const health = own.health_score > 0 ? ` This server hears others late (${own.health_score} of 7).` : "";
+    const health = own.health_score > 0 ? ` Local health is degraded (score ${own.health_score} of 7).` : "";
     const words = `${count(alive)} of ${number(members.length, "member")} alive, ${safety}.${health}`;
     content.say(own.state === "running" ? words : `Gossip is ${own.state}. ${own.detail}`);
     list.replaceChildren(
@@ -3318,7 +4477,7 @@ function gossip(view, signal) {
           "li",
           { "data-state": GOSSIP[member.status] ?? "" },
           h("b", member.name),
-          ` ${member.status} since ${ago(member.since_ms).replace(" ago", "")}`,
+          ` ${member.status} for ${rough(Math.max(0, Date.now() - member.since_ms))}`,
           h("small", `${member.address}${member.is_server ? "" : ", not a server"}`),
         )
       ),
@@ -3338,8 +4497,7 @@ export function servers(view, { signal, query }) {
     state.servers = found;
     rows.show(found);
     const up = found.filter((server) => server.state === "connected").length;
-    const all = up === 1 ? "One server, and it is up." : `All ${count(up)} servers are up.`;
-    content.say(up === found.length ? all : `${count(up)} of ${number(found.length, "server")} up.`);
+    content.say(`${count(up)} of ${number(found.length, "server")} up.`);
     picture?.draw();
   });
   watch(signal, () => rows.refresh());
@@ -3358,20 +4516,154 @@ export function servers(view, { signal, query }) {
 
 """#),
         ConsoleFile(
-            path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""21b5948c7189e18e""#,
+            path: "/console/session.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""92f2165485da1d4e""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
-// One topic: what its partitions hold and when that goes, its records, its settings.
+// The caller's identity and permissions on the cluster. Pages use them to skip requests that would be denied.
+
+import { ask, Refusal } from "./api.js";
+
+/** @typedef {{principal: string, proof: string, mode: string, cluster_operations: string[]}} Permissions */
+
+/** @type {Permissions | undefined} */
+export let caller;
+let hasPrompted = false;
+
+/**
+ * Whether the caller may perform an operation on the cluster; true while that is unknown.
+ * @param {string} operation
+ */
+export const may = (operation) => caller?.cluster_operations.includes(operation) ?? true;
+
+/** Whether the caller is anonymous and would see more after logging in. */
+export const needsLogin = () => caller?.proof === "nothing" && !may("DESCRIBE");
+
+/** Updates `caller`. An anonymous caller without permissions is prompted for a password once. */
+export async function identify() {
+  try {
+    caller = await ask("permissions");
+    if (!needsLogin() || hasPrompted) return;
+    hasPrompted = true;
+    caller = await ask("permissions?login", { isLogin: true });
+  } catch (error) {
+    // The frame and the pages report a server that fails. A cancelled prompt leaves the caller anonymous.
+    if (!(error instanceof Refusal)) throw error;
+  }
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""fa3b1874dc934a72""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Shows and changes the settings of a topic or a group.
 
 import { ask, follow } from "./api.js";
-import { TimeChart } from "./charts.js";
-import { live, Track, watch } from "./figures.js";
-import { ago, bytes, count, number, plain, rough, setting, short, span } from "./format.js";
-import { dialog, h, mark, Part, part, Rows, say, table } from "./dom.js";
+import { DataTable } from "./data-table.js";
+import { dialog, field, h, Part } from "./dom.js";
+import { count, number, plain, setting } from "./format.js";
+// @ts-expect-error: scripts/generate-console generates this module.
+import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
+
+/** @typedef {{name: string, value: string, is_set: boolean}} Setting */
+
+/** @type {Record<string, string>} */
+const DESCRIPTIONS = {
+  ...TOPIC_DESCRIPTIONS,
+  "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
+  "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
+};
+
+/**
+ * The settings of a topic; none without DESCRIBE_CONFIGS. The API omits a cleanup policy that was never set.
+ * @param {{topic: {settings: Setting[]}}} response
+ */
+export function topicSettings({ topic: { settings: all } }) {
+  const policy = { name: "cleanup.policy", value: "delete", is_set: false };
+  return all.length === 0 || all.some(({ name }) => name === policy.name) ? all : [policy, ...all];
+}
+
+/**
+ * Hints, by the last part of a setting's name.
+ * @type {Record<string, string>}
+ */
+const HINTS = {
+  ms: "For example 30 s, 12 h or 7 d.",
+  bytes: "For example 64 MiB.",
+  replicas: "2 tolerates no failure: a partition rejects writes while either server is down.",
+};
+
+/** @type {import("./data-table.js").Column<Setting>[]} */
+const COLUMNS = [
+  ["Setting", ({ name }) => [h("code", name), h("small", DESCRIPTIONS[name])]],
+  ["Value", ({ name, value, is_set: isSet }) =>
+    isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
+];
+
+/**
+ * @param {Setting} current
+ * @param {(body: object) => Promise<void>} save
+ */
+function edit({ name, value, is_set: isSet }, save) {
+  // A rounded value would change the setting when it is saved unedited.
+  const readable = setting(name, value);
+  const input = h("input", { value: plain(name, readable) === value ? readable : value });
+  const reset = h("input", { type: "checkbox", onchange: () => input.disabled = reset.checked });
+  dialog(
+    name,
+    [
+      DESCRIPTIONS[name] && h("p", DESCRIPTIONS[name]),
+      field("Value", input, HINTS[name.replace(/.*\./, "")]),
+      isSet && h("label.check", reset, "Reset to the default"),
+    ],
+    "Save",
+    () => save(reset.checked ? { reset: [name] } : { set: { [name]: plain(name, input.value) } }),
+    { ready: () => reset.checked || input.value.trim() !== "" },
+  );
+}
+
+/**
+ * @param {string} path The API path that returns the settings for GET and PATCH.
+ * @param {(response: any) => Setting[]} extract
+ * @param {AbortSignal} signal
+ */
+export function settings(path, extract, signal) {
+  const content = new Part("Settings", { class: "page tab" });
+  const table = new DataTable("Settings", ({ name }) => name, COLUMNS, {
+    Change: (current) => edit(current, async (body) => show(await ask(path, { method: "PATCH", body }))),
+  });
+  /** @param {unknown} response */
+  function show(response) {
+    const all = extract(response), overrides = all.filter((each) => each.is_set).length;
+    table.show(all);
+    content.say(
+      all.length
+        ? `${number(all.length, "setting")}, ${count(overrides)} overridden.`
+        : "Viewing the settings requires the DESCRIBE_CONFIGS permission.",
+    );
+  }
+  content.body.append(table.node);
+  follow(content, 15, signal, path, show);
+  return content.node;
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""c7c7e1b1392db9ef""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// One topic: its partitions, records, segments and settings.
+
+import { ask, follow } from "./api.js";
+import { ago, bytes, count, number, rough } from "./format.js";
+import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
-import { DESCRIPTIONS } from "./topic-settings.js";
-import { field } from "./topics.js";
+import { partitions } from "./partitions.js";
+import { produce } from "./produce.js";
+import { settings, topicSettings } from "./settings.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -3381,10 +4673,10 @@ function remove(name) {
   dialog(
     `Delete ${name}`,
     [
-      h("p", "All its records are gone at once, on all servers, and nothing brings them back."),
-      field(`Type the name of the topic: ${name}`, typed),
+      h("p", "This permanently deletes the topic and all its records on all servers."),
+      field(`Type ${name} to confirm`, typed),
     ],
-    "Delete the topic",
+    "Delete topic",
     async () => {
       await ask(`topics/${part(name)}`, { method: "DELETE" });
       location.hash = "#/topics";
@@ -3396,9 +4688,9 @@ function remove(name) {
 /** When retention removes a segment, in words. */
 function removal({ removal_time_ms: at, bytes_until_removal: room }) {
   const ways = [];
-  if (at !== undefined) ways.push(at <= Date.now() ? "any moment" : `in ${rough(at - Date.now())}`);
-  if (room !== undefined) ways.push(room === 0 ? "any moment" : `after another ${bytes(room)}`);
-  return ways.length ? `goes ${ways.join(" or ")}` : "";
+  if (at !== undefined) ways.push(at <= Date.now() ? "now" : `in ${rough(at - Date.now())}`);
+  if (room !== undefined) ways.push(room === 0 ? "now" : `after another ${bytes(room)}`);
+  return ways.length ? `expires ${ways.join(" or ")}` : "";
 }
 
 /** Joins the smallest neighbours, until few enough are left. */
@@ -3422,10 +4714,10 @@ function pieces(segments) {
 
 function describe(segment, isLast) {
   const held = segment.end_offset > segment.base_offset
-    ? `${count(segment.base_offset)} to ${count(segment.end_offset - 1)}`
-    : "no records yet";
+    ? `offsets ${count(segment.base_offset)} to ${count(segment.end_offset - 1)}`
+    : "empty";
   return [
-    segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "being written" : "",
+    segment.joined > 1 ? number(segment.joined, "segment") : isLast ? "active" : "",
     held,
     segment.cleaned && "compacted",
     bytes(segment.size_bytes),
@@ -3498,40 +4790,31 @@ class Segments {
 
 const sum = (items, value) => items.reduce((total, item) => total + value(item), 0);
 const size = ({ segments }) => sum(segments, (segment) => segment.size_bytes);
-const held = (partition) => partition.high_watermark - partition.log_start_offset;
 
-/** The traffic of a topic, in words. */
-function flow(topic) {
-  if (topic.in.latest + topic.out.latest === 0) return "Nothing goes in or out just now.";
-  const wait = topic.produce.mean > 0 ? ` A batch is safe after ${span(topic.produce.mean)}.` : "";
-  return `${short(topic.in.latest)} records come in each second, ${short(topic.out.latest)} go out.${wait}`;
-}
-
-/** How much a topic holds, and when the first of it goes. */
+/** The segments of a topic, and when the first expires. */
 function contents(partitions) {
   const times = partitions.flatMap(({ segments }) =>
     segments.map((segment) => segment.removal_time_ms ?? Infinity)
   );
   const wait = times.reduce((one, other) => Math.min(one, other), Infinity) - Date.now();
-  const goes = wait > 0 ? `The oldest go in ${rough(wait)}.` : "The oldest go any moment.";
-  const amount = `${number(sum(partitions, held), "record")} in ${bytes(sum(partitions, size))}.`;
-  return `${amount} ${wait === Infinity ? "No record goes because of its age." : goes}`;
+  const amount = `${number(times.length, "segment")}, ${bytes(sum(partitions, size))}.`;
+  if (wait === Infinity) return amount;
+  return `${amount} The oldest segment expires ${wait > 0 ? `in ${rough(wait)}` : "now"}.`;
 }
 
 function partitionRow({ partition }) {
   const row = h("li");
   Object.assign(row, {
-    leader: h("span"),
     held: h("p.held"),
     told: h("p", { class: "told", "aria-live": "off" }),
   });
   row.segments = new Segments((words) => say(row.told, words));
-  row.append(h("h3", `${partition}`, row.leader), h("div", row.segments.node, row.told), row.held);
+  row.append(h("h3", `Partition ${partition}`), h("div", row.segments.node, row.told), row.held);
   return row;
 }
 
-function partitions(view, name, signal) {
-  const content = new Part("Partitions", { class: "page tab" });
+function segments(view, name, signal) {
+  const content = new Part("Segments", { class: "page tab" });
   const list = h("ol.partitions");
   let largest = 0;
   const rows = new Rows(list, {
@@ -3539,164 +4822,53 @@ function partitions(view, name, signal) {
     step: 30,
     make: partitionRow,
     change: (row, partition) => {
-      const { leader } = partition;
-      say(row.leader, leader ? live.servers.get(leader)?.figures.name ?? `server ${leader}` : "no leader");
-      say(row.held, `${short(held(partition))} records, ${bytes(size(partition))}`);
+      say(row.held, `${number(partition.segments.length, "segment")}, ${bytes(size(partition))}`);
       row.segments.show(partition, largest);
     },
   });
   const legend = h(
     "p.legend",
-    [["open", "being written"], ["kept", "stays"], ["later", "goes later"], ["soon", "goes within a day"],
+    [["open", "active"], ["kept", "retained"], ["later", "expires later"], ["soon", "expires within a day"],
       ["cleaned", "compacted"]].map(([tone, words]) => h("span", { class: tone }, words)),
   );
   content.body.append(list, rows.more, legend);
-
-  const traffic = new Part("Traffic");
-  const none = { in: new Track(), out: new Track() };
-  const own = live.topics.get(name) ?? none;
-  const chart = new TimeChart(`Records in and out of ${name}. Arrow keys read older values.`, [
-    { name: "in", tone: "in", track: own.in },
-    { name: "out", tone: "out", track: own.out, down: true },
-  ], (value) => `${short(value)}/s`);
-  traffic.body.append(chart.node);
-  view.append(content.node, traffic.node);
+  view.append(content.node);
   let total = 0;
   ask(`topics/${part(name)}`, { signal }).then(({ topic }) => total = topic.partition_count).catch(() => {});
   follow(content, 5, signal, `topics/${part(name)}/storage`, ({ partitions: found }) => {
     largest = Math.max(...found.map(size), 0);
     rows.show(found);
     const missing = total - found.length;
-    const silence = missing > 0 ? ` ${number(missing, "partition")} without an answer.` : "";
+    const silence = missing > 0 ? ` ${number(missing, "partition")} unavailable.` : "";
     content.say(contents(found) + silence);
   });
-  watch(signal, () => {
-    const topic = live.topics.get(name);
-    if (live.error) return traffic.fail(live.error);
-    if (topic) { for (const line of chart.lines) line.track = topic[line.tone]; }
-    chart.update();
-    traffic.say(topic ? flow(topic) : "Counting…");
-  });
 }
 
-/** How to write settings, by the end of their names. */
-const EXAMPLES = {
-  ms: "Such as 12 h or 7 d.",
-  bytes: "Such as 64 MiB.",
-  replicas: "2 tolerates no stop: a partition takes no records while either server is down.",
-};
-
-function settings(view, name, signal) {
-  const content = new Part("Settings", { class: "page tab" });
-  const list = table(
-    "Settings",
-    h("th", "Setting"),
-    h("th", "Value"),
-    h("th.number", h("span.unseen", "Change")),
-  );
-  content.body.append(list.node);
-  view.append(content.node);
-  const show = ({ topic }) => {
-    const own = topic.settings.filter((each) => each.is_set).length;
-    list.node.hidden = topic.settings.length === 0;
-    content.say(
-      topic.settings.length
-        ? `${number(own, "setting")} of its own. The others are the server's defaults.`
-        : "You may not see the settings. That needs DESCRIBE_CONFIGS access to the topic.",
-    );
-    list.body.replaceChildren(
-      ...topic.settings.map((each) =>
-        h(
-          "tr",
-          h("th", { scope: "row" }, h("code", each.name), h("small", DESCRIPTIONS[each.name])),
-          h(
-            "td",
-            h("span", { class: each.is_set ? "own" : "default" }, setting(each.name, each.value)),
-            !each.is_set && h("small", "default"),
-          ),
-          h(
-            "td.number",
-            h("button", {
-              class: "quiet",
-              "aria-label": `Change ${each.name}`,
-              onclick: () => change(each),
-            }, "Change"),
-          ),
-        )
-      ),
-    );
-  };
-  const change = (each) => {
-    const input = h("input", {
-      name: "value",
-      value: setting(each.name, each.value),
-    });
-    const reset = h("input", {
-      type: "checkbox",
-      name: "reset",
-      onchange: () => {
-        input.disabled = reset.checked;
-      },
-    });
-    dialog(
-      each.name,
-      [
-        h("p", DESCRIPTIONS[each.name]),
-        field("Value", input, EXAMPLES[/[^.]*$/.exec(each.name)[0]]),
-        each.is_set && h("label.check", reset, "Use the server's default again"),
-      ],
-      "Save",
-      async () => {
-        const body = reset.checked
-          ? { reset: [each.name] }
-          : { set: { [each.name]: plain(each.name, input.value) } };
-        show(await ask(`topics/${part(name)}`, { method: "PATCH", body }));
-      },
-      { ready: () => reset.checked || input.value.trim() !== "" },
-    );
-  };
-  let told = "";
-  follow(content, 15, signal, `topics/${part(name)}`, (answer) => {
-    const text = JSON.stringify(answer.topic);
-    if (text !== told || !content.trouble.hidden) show(answer);
-    told = text;
-  });
-}
-
-const TABS = {
-  "": ["Partitions", partitions],
-  messages: ["Messages", messages],
-  settings: ["Settings", settings],
-};
+const TITLES = { "": "Partitions", messages: "Records", segments: "Segments", settings: "Settings" };
 
 export function topic(view, { signal, name, tab, query }) {
-  const [title, show] = TABS[Object.hasOwn(TABS, tab) ? tab : ""];
-  view.append(
-    h(
-      "div.title",
-      h("h1", name),
-      h("button.quiet.danger", { onclick: () => remove(name) }, "Delete"),
-    ),
-    h(
-      "nav",
-      { class: "tabs", "aria-label": `Pages of ${name}` },
-      Object.entries(TABS).map(([key, [words, made]]) =>
-        h(
-          "a",
-          { href: `#/topics/${part(name)}${key && `/${key}`}`, "aria-current": made === show && "page" },
-          words,
-        )
-      ),
-    ),
-  );
-  show(view, name, signal, query);
-  return tab ? `${title} of ${name}` : name;
+  const path = `topics/${part(name)}`, notice = h("p.notice", { role: "status" });
+  const onProduced = (partition, offset) =>
+    notice.replaceChildren(
+      `Produced to partition ${partition} at offset ${count(offset)}. `,
+      h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
+    );
+  const buttons = [
+    h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
+    h("button.danger", { onclick: () => remove(name) }, "Delete"),
+  ];
+  view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
+  if (tab === "messages") messages(view, name, signal, query);
+  else if (tab === "segments") segments(view, name, signal);
+  else if (tab === "settings") view.append(settings(path, topicSettings, signal));
+  else partitions(view, name, signal);
+  return tab && Object.hasOwn(TITLES, tab) ? `${TITLES[tab]} of ${name}` : name;
 }
 
 """#),
         ConsoleFile(
             path: "/console/topics.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""03574d85e9336caa""#,
+            etag: #""52a682176e1965d6""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // All topics: find one, create one.
@@ -3704,8 +4876,9 @@ export function topic(view, { signal, name, tab, query }) {
 import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
-import { count, number, short } from "./format.js";
-import { dialog, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { bytes, count, number, short } from "./format.js";
+import { dialog, field, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
 export const isOwn = (name) => name.startsWith("__cordwood");
@@ -3714,9 +4887,15 @@ const byName = (one, other) => (one.name < other.name ? -1 : 1);
 const byTraffic = (way) => (one, other) =>
   (live.topics.get(other.name)?.[way].latest || 0) - (live.topics.get(one.name)?.[way].latest || 0) ||
   byName(one, other);
-const ORDERS = { name: byName, in: byTraffic("in"), out: byTraffic("out") };
-
-export const field = (label, input, hint) => h("label", h("span", label), input, hint && h("small", hint));
+const byStatistic = (name) => (one, other) =>
+  other.statistics[name] - one.statistics[name] || byName(one, other);
+const ORDERS = {
+  name: byName,
+  records: byStatistic("records"),
+  size: byStatistic("size_bytes"),
+  in: byTraffic("in"),
+  out: byTraffic("out"),
+};
 
 function create() {
   const name = h("input", { name: "name", required: true, maxlength: 249 });
@@ -3725,21 +4904,21 @@ function create() {
     type: "number",
     min: 1,
     max: 1024,
-    placeholder: "the server's default",
+    placeholder: "default",
   });
   const retention = select({ name: "retention" }, {
-    "": "the server's default",
+    "": "default",
     86400000: "1 day",
     604800000: "7 days",
     2592000000: "30 days",
-    [-1]: "for ever",
+    [-1]: "unlimited",
   });
   dialog(
     "Create a topic",
     [
       field("Name", name, "Letters, digits, dots, hyphens and underscores."),
-      field("Partitions", partitions, "Records with the same key stay in order in one of them."),
-      field("Keep records", retention),
+      field("Partitions", partitions, "Records are ordered within a partition."),
+      field("Retention", retention),
     ],
     "Create",
     async () => {
@@ -3764,17 +4943,30 @@ function topicRow(topic) {
   );
   Object.assign(row, {
     count: h("td.number.extra"),
+    replicas: h("td.number.extra"),
+    records: h("td.number"),
+    size: h("td.number"),
+    problems: h("small.bad"),
     line: new Sparkline("in"),
-    in: h("td.number"),
-    out: h("td.number.extra"),
+    in: h("td.number.traffic"),
+    out: h("td.number.traffic"),
   });
-  row.append(row.count, h("td.picture", row.line.node), row.in, row.out);
+  row.firstChild.append(row.problems);
+  const history = h("td.picture.traffic", row.line.node);
+  row.append(row.count, row.replicas, row.records, row.size, history, row.in, row.out);
   return row;
 }
 
 function changeRow(row, topic) {
   const traffic = live.topics.get(topic.name);
   say(row.count, count(topic.partition_count));
+  const { statistics } = topic;
+  const { under_replicated_partitions: lagging, unreachable_partitions: missing } = statistics;
+  say(row.replicas, statistics.replicas);
+  say(row.records, `${missing ? "≥ " : ""}${count(statistics.records)}`);
+  say(row.size, `${missing ? "≥ " : ""}${bytes(statistics.size_bytes)}`);
+  if (missing) say(row.problems, number(missing, "unreachable partition"));
+  else say(row.problems, lagging ? number(lagging, "under-replicated partition") : "");
   say(row.in, traffic ? `${short(traffic.in.latest)}/s` : "–");
   say(row.out, traffic ? `${short(traffic.out.latest)}/s` : "–");
   // Most topics of many are idle; their line needs no work.
@@ -3784,10 +4976,10 @@ function changeRow(row, topic) {
   row.classList.toggle("idle", row.wasIdle && !traffic?.out.latest);
 }
 
-export function topics(view, { signal, query }) {
+/** Fills a part with the list of topics. With a query, the search text is kept in the address. */
+export function topicList(content, signal, query) {
   let all = [], order = "in", isCounted = Number.isFinite(live.recordsIn.latest);
-  const search = searchField("Search topics", query.get("search"));
-  const own = h("input", { type: "checkbox" });
+  const search = searchField("Search topics", query?.get("search"));
   const choose = ({ target }) => {
     order = target.value;
     show();
@@ -3797,35 +4989,28 @@ export function topics(view, { signal, query }) {
     "Topics",
     h("th", sorter("name", "Name")),
     h("th.number.extra", "Partitions"),
-    h("th.picture", h("span.unseen", "Last minutes")),
-    h("th.number", sorter("in", "In")),
-    h("th.number.extra", sorter("out", "Out")),
+    h("th.number.extra", "Replicas"),
+    h("th.number", sorter("records", "Records")),
+    h("th.number", sorter("size", "Size")),
+    h("th.picture.traffic", h("span.unseen", "Throughput history")),
+    h("th.number.traffic", sorter("in", "Records in")),
+    h("th.number.traffic", sorter("out", "Records out")),
   );
+  list.node.classList.toggle("restricted", !may("DESCRIBE"));
   const rows = new Rows(list.body, {
     key: (topic) => topic.id || topic.name,
     make: topicRow,
     change: changeRow,
   });
-  const content = new Part("Topics", { class: "page" });
-  content.heading.replaceWith(h("h1", "Topics"));
   content.body.append(
-    h(
-      "div.tools",
-      search,
-      h("label.check", own, "the server's own"),
-      h("button.main", { onclick: create }, "Create a topic"),
-    ),
+    h("div.tools", search, query && h("button.main", { onclick: create }, "Create a topic")),
     list.node,
     rows.more,
   );
-  view.append(content.node);
 
   function show() {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const found = all.filter((topic) =>
-      (own.checked || !isOwn(topic.name)) &&
-      words.every((word) => topic.name.toLowerCase().includes(word))
-    );
+    const found = all.filter((topic) => words.every((word) => topic.name.toLowerCase().includes(word)));
     rows.show(found.sort(ORDERS[order]));
     for (const button of list.node.querySelectorAll("thead button")) {
       const direction = button.value === "name" ? "ascending" : "descending";
@@ -3833,9 +5018,10 @@ export function topics(view, { signal, query }) {
     }
     list.node.hidden = found.length === 0;
     const amount = words.length
-      ? `${number(found.length, "topic")} of ${count(all.length)}.`
+      ? `${count(found.length)} of ${number(all.length, "topic")}.`
       : `${number(found.length, "topic")}.`;
-    content.say(all.length ? amount : "There are no topics yet. Producers can create them, or you.");
+    content.say(all.length ? amount : "No topics.");
+    if (!query) return;
     history.replaceState(null, "", search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
   }
   search.addEventListener("input", () => {
@@ -3849,14 +5035,17 @@ export function topics(view, { signal, query }) {
       show();
     }
   });
-  own.addEventListener("change", show);
-  let known = "";
-  follow(content, 10, signal, "topics", (answer) => {
+  let known;
+  follow(content, 10, signal, "topics?statistics=true", (answer) => {
     all = answer.topics;
     const names = all.map((topic) => topic.id + topic.partition_count).join();
     // Rows do not move away from the pointer or the focus.
     const mayMove = order !== "name" && !list.node.matches(":hover, :focus-within");
     if (names !== known || mayMove || !content.trouble.hidden) show();
+    else {
+      const current = new Map(all.map((topic) => [topic.name, topic]));
+      rows.show(rows.items.map(({ name }) => current.get(name)));
+    }
     known = names;
   });
   watch(signal, () => {
@@ -3865,13 +5054,20 @@ export function topics(view, { signal, query }) {
     if (isCounted && !wasCounted && all.length) show();
     else rows.refresh();
   });
+  return content.node;
+}
+
+export function topics(view, { signal, query }) {
+  const content = new Part("Topics", { class: "page" });
+  content.heading.replaceWith(h("h1", "Topics"));
+  view.append(topicList(content, signal, query));
   return "Topics";
 }
 
 """#),
         ConsoleFile(
             path: "/console/transactions.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""0ea597240ac6cdf8""#,
+            etag: #""13cfbb9e913df273""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Open transactions: readers of committed records wait for them.
@@ -3953,11 +5149,103 @@ export function transactions(signal) {
     list.node.hidden = open.length === 0;
     const amount = `${hasMore ? "More than " : ""}${number(open.length, "transaction")}.`;
     content.say(
-      open.length ? `${amount} Readers of committed records stop where one begins.` : "No transaction is open.",
+      open.length ? `${amount} read_committed consumers wait at the oldest one.` : "No open transactions.",
     );
   };
   follow(content, 3, signal, "transactions", show);
   return content.node;
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/users.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""8f560727d25cdd07""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Lists, adds and removes SCRAM users, and changes their passwords.
+
+import { AccessList } from "./access-list.js";
+import { ask } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { confirmAction, dialog, field, h, InputError, part } from "./dom.js";
+import { encode, utf8 } from "./encoding.js";
+import { number } from "./format.js";
+
+/**
+ * @typedef {{name: string, mechanisms: string[]}} User
+ * @typedef {import("./access-list.js").Change} Change
+ */
+
+/** Kafka's default, which `cordwood user add` uses too. */
+const ITERATIONS = 4096;
+const SALT_BYTES = 32;
+
+/**
+ * Derives a SCRAM credential (RFC 5802, section 3), so that the password stays in the browser.
+ * @param {string} password
+ * @param {number} bits The size of the SHA-2 hash.
+ */
+async function credential(password, bits) {
+  const { subtle } = crypto, hash = `SHA-${bits}`, salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
+  if (!subtle) throw new InputError("Setting a password requires HTTPS or a loopback address.");
+  const secret = await subtle.importKey("raw", utf8(password), "PBKDF2", false, ["deriveBits"]);
+  const salted = await subtle.deriveBits({ name: "PBKDF2", hash, salt, iterations: ITERATIONS }, secret, bits);
+  const key = await subtle.importKey("raw", salted, { name: "HMAC", hash }, false, ["sign"]);
+  return {
+    mechanism: `SCRAM-${hash}`,
+    iterations: ITERATIONS,
+    salt: encode(salt),
+    stored_key: encode(await subtle.digest(hash, await subtle.sign("HMAC", key, utf8("Client Key")))),
+    server_key: encode(await subtle.sign("HMAC", key, utf8("Server Key"))),
+  };
+}
+
+/**
+ * @param {Change} change
+ * @param {User} [existing] Undefined to add a user.
+ */
+function setPassword(change, existing) {
+  const name = h("input"), secret = { type: "password", autocomplete: "new-password" };
+  const password = h("input", secret), repeated = h("input", secret);
+  const user = () => existing?.name ?? name.value.trim();
+  dialog(
+    existing ? `Change the password of ${user()}` : "Add a user",
+    [!existing && field("Name", name), field("Password", password), field("Confirm password", repeated)],
+    "Save",
+    async () => {
+      if (password.value !== repeated.value) throw new InputError("The passwords do not match.");
+      // The API would overwrite the password.
+      if (!existing && (await ask("users")).users.some((/** @type {User} */ each) => each.name === user())) {
+        throw new InputError(`The user ${user()} already exists.`);
+      }
+      const credentials = await Promise.all([256, 512].map((bits) => credential(password.value, bits)));
+      await change("PUT", `users/${part(user())}`, { credentials });
+    },
+    { ready: () => Boolean(user() && password.value) },
+  );
+}
+
+/** @type {import("./data-table.js").Column<User>[]} */
+const COLUMNS = [["Name", ({ name }) => name], ["Mechanisms", ({ mechanisms }) => mechanisms.join(", "), "extra"]];
+
+/** @param {AbortSignal} signal */
+export function users(signal) {
+  const list = new AccessList("Users", "DESCRIBE");
+  const table = new DataTable("Users", ({ name }) => name, COLUMNS, {
+    "Change password": (user) => setPassword(list.change, user),
+    Remove: ({ name }) =>
+      confirmAction(
+        `Remove user ${name}`,
+        "The user can no longer log in. Access rules and quotas for this name remain.",
+        "Remove user",
+        () => list.change("DELETE", `users/${part(name)}`),
+      ),
+  });
+  list.addButton("Add user", () => setPassword(list.change));
+  return list.start("users", signal, [table.node], ({ users: all }) => {
+    table.show(all);
+    return all.length ? `${number(all.length, "user")} with password authentication.` : "No users.";
+  });
 }
 
 """#),

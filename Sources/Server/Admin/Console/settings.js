@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// Shows and changes the settings of a topic or a group.
+
+import { ask, follow } from "./api.js";
+import { DataTable } from "./data-table.js";
+import { dialog, field, h, Part } from "./dom.js";
+import { count, number, plain, setting } from "./format.js";
+// @ts-expect-error: scripts/generate-console generates this module.
+import { DESCRIPTIONS as TOPIC_DESCRIPTIONS } from "./topic-settings.js";
+
+/** @typedef {{name: string, value: string, is_set: boolean}} Setting */
+
+/** @type {Record<string, string>} */
+const DESCRIPTIONS = {
+  ...TOPIC_DESCRIPTIONS,
+  "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
+  "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
+};
+
+/**
+ * The settings of a topic; none without DESCRIBE_CONFIGS. The API omits a cleanup policy that was never set.
+ * @param {{topic: {settings: Setting[]}}} response
+ */
+export function topicSettings({ topic: { settings: all } }) {
+  const policy = { name: "cleanup.policy", value: "delete", is_set: false };
+  return all.length === 0 || all.some(({ name }) => name === policy.name) ? all : [policy, ...all];
+}
+
+/**
+ * Hints, by the last part of a setting's name.
+ * @type {Record<string, string>}
+ */
+const HINTS = {
+  ms: "For example 30 s, 12 h or 7 d.",
+  bytes: "For example 64 MiB.",
+  replicas: "2 tolerates no failure: a partition rejects writes while either server is down.",
+};
+
+/** @type {import("./data-table.js").Column<Setting>[]} */
+const COLUMNS = [
+  ["Setting", ({ name }) => [h("code", name), h("small", DESCRIPTIONS[name])]],
+  ["Value", ({ name, value, is_set: isSet }) =>
+    isSet ? h("b", setting(name, value)) : [setting(name, value), h("small", "default")], "nowrap"],
+];
+
+/**
+ * @param {Setting} current
+ * @param {(body: object) => Promise<void>} save
+ */
+function edit({ name, value, is_set: isSet }, save) {
+  // A rounded value would change the setting when it is saved unedited.
+  const readable = setting(name, value);
+  const input = h("input", { value: plain(name, readable) === value ? readable : value });
+  const reset = h("input", { type: "checkbox", onchange: () => input.disabled = reset.checked });
+  dialog(
+    name,
+    [
+      DESCRIPTIONS[name] && h("p", DESCRIPTIONS[name]),
+      field("Value", input, HINTS[name.replace(/.*\./, "")]),
+      isSet && h("label.check", reset, "Reset to the default"),
+    ],
+    "Save",
+    () => save(reset.checked ? { reset: [name] } : { set: { [name]: plain(name, input.value) } }),
+    { ready: () => reset.checked || input.value.trim() !== "" },
+  );
+}
+
+/**
+ * @param {string} path The API path that returns the settings for GET and PATCH.
+ * @param {(response: any) => Setting[]} extract
+ * @param {AbortSignal} signal
+ */
+export function settings(path, extract, signal) {
+  const content = new Part("Settings", { class: "page tab" });
+  const table = new DataTable("Settings", ({ name }) => name, COLUMNS, {
+    Change: (current) => edit(current, async (body) => show(await ask(path, { method: "PATCH", body }))),
+  });
+  /** @param {unknown} response */
+  function show(response) {
+    const all = extract(response), overrides = all.filter((each) => each.is_set).length;
+    table.show(all);
+    content.say(
+      all.length
+        ? `${number(all.length, "setting")}, ${count(overrides)} overridden.`
+        : "Viewing the settings requires the DESCRIBE_CONFIGS permission.",
+    );
+  }
+  content.body.append(table.node);
+  follow(content, 15, signal, path, show);
+  return content.node;
+}
