@@ -137,6 +137,16 @@ struct RightsTests {
                 })
         case "cordwood.v1.GroupService/DeleteOffsets":
             .group(.delete, Cordwood_V1_DeleteOffsetsRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/GetGroupSettings":
+            .group(.describeConfigs, Cordwood_V1_GetGroupSettingsRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/ConfigureGroup":
+            .group(.alterConfigs, Cordwood_V1_ConfigureGroupRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/Heartbeat":
+            .group(.read, Cordwood_V1_HeartbeatRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/CommitOffsets":
+            .group(.read, Cordwood_V1_CommitOffsetsRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/FetchOffsets":
+            .group(.describe, Cordwood_V1_FetchOffsetsRequest.with { $0.group = group })
         case "cordwood.v1.GroupService/DeleteGroup":
             .group(.delete, Cordwood_V1_DeleteGroupRequest.with { $0.group = group })
         default: nil
