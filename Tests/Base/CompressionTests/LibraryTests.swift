@@ -50,7 +50,7 @@ struct LibraryTests {
     func package() {
         #expect(
             CompressionError.unsupported(.lz4).description
-                == "compression codec lz4 is not served here: its library is missing; "
+                == "compression codec lz4 is not available: its library is missing; "
                 + "install it with 'apt-get install liblz4-1'")
         #expect(
             Codec.allCases.map(\.debianPackage) == [nil, nil, nil, "liblz4-1", "libzstd1"])

@@ -49,9 +49,9 @@ struct CertificateCheckTests {
     @Test("a certificate of a client, of a stranger and an expired one are refused")
     func strangers() throws {
         let client = try authority.issue("server", for: [.client])
-        #expect(try refusal(client).contains("not for servers"))
+        #expect(try refusal(client).contains("not valid for server authentication"))
         let stranger = try TestAuthority("Other CA").issue("server")
-        #expect(try refusal(stranger).contains("not signed by an authority"))
+        #expect(try refusal(stranger).contains("not signed by a CA"))
         let old = try authority.issue("server", until: .now - 60)
         #expect(try refusal(old).contains("expired"))
     }
@@ -63,8 +63,10 @@ struct CertificateCheckTests {
         let server = try authority.issue("server", for: [.server])
         #expect(try check(server, owner: .clientOrServer) == .anyServer)
         let other = try authority.issue("web", for: [.server])
-        #expect(try refusal(other, owner: .clientOrServer).contains("not for clients"))
-        #expect(try refusal(server, owner: .client).contains("not for clients"))
+        #expect(
+            try refusal(other, owner: .clientOrServer).contains(
+                "not valid for client authentication"))
+        #expect(try refusal(server, owner: .client).contains("not valid for client authentication"))
     }
 
     @Test("a session that is resumed shows no certificate")

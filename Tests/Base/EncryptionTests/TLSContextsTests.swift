@@ -68,9 +68,9 @@ struct TLSContextsTests {
         try files.write(second.certificate, to: "server.pem")
         contexts.refresh()
         contexts.refresh()
-        let lines = log.containing("the old certificate stays")
+        let lines = log.containing("keeping the previous certificate")
         #expect(lines.count == 1)
-        #expect(lines.first?.contains("is not that of the certificate") == true)
+        #expect(lines.first?.contains("does not match the certificate") == true)
         try await withEcho(contexts) { server in
             #expect(try await server.name(trusting: authority) == "first")
             try files.write(second.key, to: "server-key.pem")
@@ -112,12 +112,12 @@ struct TLSContextsTests {
     func broken() throws {
         let key = try authority.issue("a").key
         let cases: [(file: String, text: String, says: String)] = [
-            ("server.pem", "nothing", "server.pem has no certificate"),
-            ("server.pem", key, "server.pem has no certificate"),
-            ("server-key.pem", "nothing", "server-key.pem has no private key"),
-            ("server-key.pem", key, "not that of"),
-            ("ca.pem", "nothing", "ca.pem has no certificate"),
-            ("server.pem", "", "server.pem has no certificate"),
+            ("server.pem", "nothing", "server.pem contains no PEM certificate"),
+            ("server.pem", key, "server.pem contains no PEM certificate"),
+            ("server-key.pem", "nothing", "server-key.pem contains no PEM private key"),
+            ("server-key.pem", key, "does not match"),
+            ("ca.pem", "nothing", "ca.pem contains no PEM certificate"),
+            ("server.pem", "", "server.pem contains no PEM certificate"),
         ]
         for (file, text, says) in cases {
             try files.write(try authority.issue("good"))
@@ -150,7 +150,7 @@ struct TLSContextsTests {
         try FileManager.default.setAttributes(
             [.posixPermissions: 0o644], ofItemAtPath: files.key)
         _ = try contexts()
-        #expect(log.containing("may read the private key").count == 1)
-        #expect(log.containing("the certificate for TLS has expired").count == 1)
+        #expect(log.containing("private key is world-readable").count == 1)
+        #expect(log.containing("the TLS certificate has expired").count == 1)
     }
 }

@@ -26,7 +26,7 @@ struct TopicSettingsTests {
             ("min.cleanable.dirty.ratio", "nan", "0 to 1"),
             ("compression.type", "brotli", "producer, uncompressed, gzip, snappy, lz4, zstd"),
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
-            ("remote.storage.enable", "true", "own disk"),
+            ("remote.storage.enable", "true", "local disk"),
             ("message.timestamp.before.max.ms", "1", "any timestamp"),
             ("min.insync.replicas", "5", "1 to 4"),
             ("unclean.leader.election.enable", "true", "a majority of the replicas"),

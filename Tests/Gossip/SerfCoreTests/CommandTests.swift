@@ -36,7 +36,7 @@ import Testing
         #expect(subject.serf.localMember.tags == ["a": "1"])
         #expect(
             SerfError.tagsTooLarge(size: size, limit: 512).description
-                == "the tags take \(size) bytes; at most 512")
+                == "the size of the tags is \(size) bytes; the limit is 512")
     }
 
     @Test("a node is its own first member, and says so when it starts")

@@ -59,7 +59,7 @@ struct LostFilesTests {
                 _ = try await broker.createTopic("more", partitionCount: 1, settings: [:])
                 Issue.record("a topic was created in a directory that is gone")
             } catch {
-                #expect(error.message.contains(root + "/data is no longer the directory"))
+                #expect(error.message.contains(root + "/data is no longer"))
             }
             await #expect(throws: Fault.self) { try await broker.deleteTopic("logs") }
             // The new directory is not the broker's, so the broker must not write to it even when
@@ -81,7 +81,8 @@ struct LostFilesTests {
             try FileManager.default.removeItem(atPath: folders + "/" + name)
             let fault = try await refusal(of: broker.partition("logs", 1))
             #expect(fault.code == .storageFailed)
-            #expect(fault.message.contains("logs-1") && fault.message.contains("it is gone"))
+            #expect(
+                fault.message.contains("logs-1") && fault.message.contains("removed or replaced"))
             _ = try await broker.partition("logs", 0).append(BrokerFixture.batch(1..<2))
         }
     }

@@ -114,7 +114,7 @@ struct StoredTimesTests {
             }
         }
         await broker.close()
-        let named = lines.containing("dated in the future")
+        let named = lines.containing("timestamps are in the future")
         #expect(named.count == 1)
         #expect(named.first?.contains("topic=late") == true)
     }

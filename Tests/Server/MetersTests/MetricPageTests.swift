@@ -19,16 +19,16 @@ struct MetricPageTests {
         page.add(.recordsAppended, 3, ["orders"])
         #expect(
             text(page) == """
-                # HELP cordwood_disk_free_bytes Free space of the disk with the data directory.
+                # HELP cordwood_disk_free_bytes Free space on the data directory's disk.
                 # TYPE cordwood_disk_free_bytes gauge
                 cordwood_disk_free_bytes 1.5
-                # HELP cordwood_metric_series_dropped_total Series that were left out because there were too many.
+                # HELP cordwood_metric_series_dropped_total Series dropped because of the cardinality limit.
                 # TYPE cordwood_metric_series_dropped_total counter
                 cordwood_metric_series_dropped_total 0
-                # HELP cordwood_partition_high_watermark Offset after the last committed record.
+                # HELP cordwood_partition_high_watermark High watermark: the offset after the last committed record.
                 # TYPE cordwood_partition_high_watermark gauge
                 cordwood_partition_high_watermark{topic="a\\"b\\\\c\\nd",partition="0"} 7
-                # HELP cordwood_records_appended_total Records that were appended.
+                # HELP cordwood_records_appended_total Records appended.
                 # TYPE cordwood_records_appended_total counter
                 cordwood_records_appended_total{topic="orders"} 3
 

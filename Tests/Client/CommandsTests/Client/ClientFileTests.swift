@@ -144,16 +144,16 @@ struct ClientFileTests {
     @Test(
         "a fault names the file, the line and the key",
         arguments: [
-            ("server: db1\nuser: x", ErrorCode.unknownKey, ":2: there is no key user"),
-            ("tls: ca.pem", .unknownKey, ":1: there is no key tls"),
+            ("server: db1\nuser: x", ErrorCode.unknownKey, ":2: unknown key user"),
+            ("tls: ca.pem", .unknownKey, ":1: unknown key tls"),
             ("tls:\n  ca: [a, b]", .invalidValue, ":2: tls.ca is a list"),
             ("server: 8400", .invalidValue, ":1: server cannot be '8400'"),
-            ("tls.cert: /dev/null", .invalidValue, ":1: tls.cert stands without tls.key"),
+            ("tls.cert: /dev/null", .invalidValue, ":1: tls.cert is set without tls.key"),
             (
                 "tls:\n  ca: /no/ca.pem", .certificateUnusable,
                 ":2: tls.ca cannot be read: /no/ca.pem: No such file or directory"
             ),
-            ("server: [", .configurationUnreadable, ":2: not YAML"),
+            ("server: [", .configurationUnreadable, ":2: invalid YAML"),
         ])
     func faults(text: String, code: ErrorCode, message: String) async throws {
         try await withHome { home in
@@ -209,14 +209,14 @@ struct ClientFileTests {
             let (status, captured) = await home.run(
                 "cert", "client", "orders", "--save", "--dir", certificates)
             #expect(status == .usage)
-            #expect(captured.console.contains("\(home.file) exists already"))
+            #expect(captured.console.contains("\(home.file) already exists"))
             #expect(try home.read() == Self.whole)
             // Nothing was issued either.
             let issued = certificates + "/orders-client.pem"
             #expect(!FileManager.default.fileExists(atPath: issued))
 
             let again = ["cert", "client", "orders", "--save", "--replace", "--dir", certificates]
-            for said in ["wrote \(home.file)", "\(home.file) names the certificate already"] {
+            for said in ["wrote \(home.file)", "\(home.file) already uses this certificate"] {
                 let captured = CapturedSession(environment: ["HOME": home.path])
                 #expect(await Program.run(again, in: captured.session) == .success)
                 #expect(captured.console.contains(said))

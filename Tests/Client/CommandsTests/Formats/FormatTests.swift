@@ -106,7 +106,7 @@ struct FormatTests {
     @Test("a line that does not follow the format says what is missing")
     func mismatch() throws {
         let format = try LineFormat(#"%k\t%v\n"#)
-        #expect(throws: LineFormat.Mismatch(reason: #"there is no '\t' behind %k"#)) {
+        #expect(throws: LineFormat.Mismatch(reason: #"missing '\t' after %k"#)) {
             try format.parts(of: Array("no tab".utf8))
         }
         #expect(throws: LineFormat.Mismatch.self) {

@@ -144,7 +144,7 @@ struct MembersVerbTests {
                         """)
                 let installed = await run(server, "keys", "install", input: new + "\n")
                 #expect(installed.status == .success, "\(installed.captured.console)")
-                #expect(installed.captured.console.contains("installed at 1 member"))
+                #expect(installed.captured.console.contains("installed on 1 member"))
                 let used = await run(server, "keys", "use", input: new)
                 #expect(used.status == .success)
                 let removed = await run(server, "keys", "remove", "--file", path)

@@ -9,11 +9,11 @@ import Testing
 struct StoppingPlaceTests {
     @Test("says what is stored, what may be, and how to go on")
     func text() {
-        #expect(StoppingPlace(before: 0, file: "f").text == "Nothing is stored.")
+        #expect(StoppingPlace(before: 0, file: "f").text == "No records were stored.")
         #expect(
             StoppingPlace(before: 2, behind: 1, file: "f").text
-                == "Stored: the 2 records before it, and 1 behind it. Go on with: tail -n +3 f")
-        let open = "The answer for its batch is missing, so the batch may be stored as well."
+                == "Stored: the 2 records before it, and 1 after it. Resume with: tail -n +3 f")
+        let open = "Its batch was not acknowledged, but may have been stored."
         #expect(StoppingPlace(before: 0, mayBeStored: true, file: "f").text == open)
         #expect(
             StoppingPlace(before: 1, mayBeStored: true).text
@@ -21,6 +21,6 @@ struct StoppingPlaceTests {
         let error = CordwoodError(.unreachable, "no answer", hint: "")
         #expect(
             error.stopping(at: StoppingPlace(before: 4, mayBeStored: true), of: "f").message
-                == "record 5 of f may not be stored: no answer")
+                == "record 5 of f may not have been stored: no answer")
     }
 }

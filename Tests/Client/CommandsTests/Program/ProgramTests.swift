@@ -27,7 +27,7 @@ struct ProgramTests {
         #expect(await captured.run("prodcue", "orders") == .usage)
         #expect(
             captured.console == """
-                error: there is no command 'cordwood prodcue'  [CW-6003]
+                error: unknown command 'cordwood prodcue'  [CW-6003]
                   why: The commands of cordwood are: dev, serve, produce, consume, topic, group, \
                 transaction, cluster, members, ready, clients, top, trace, acl, user, quota, config, cert, \
                 bench, debug, errors, completion, version.
@@ -41,7 +41,7 @@ struct ProgramTests {
     func unknownSubcommand() async {
         let captured = CapturedSession()
         #expect(await captured.run("topic", "crate", "orders") == .usage)
-        #expect(captured.console.contains("there is no command 'cordwood topic crate'  [CW-6003]"))
+        #expect(captured.console.contains("unknown command 'cordwood topic crate'  [CW-6003]"))
         #expect(captured.console.contains("try: cordwood topic create\n"))
     }
 

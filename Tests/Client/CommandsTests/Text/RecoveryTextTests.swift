@@ -28,12 +28,12 @@ struct RecoveryTextTests {
         #expect(
             RecoveryText.text(of: losses, names: [2: "two"], isDone: false) == """
                 down: server 2 (two), server 3
-                topics and servers: as server 1 knows them, which may lack the latest changes
-                orders-0: goes on from server 1 at offset 7, and later records are lost; 1 of 3 replicas left
-                orders-1: all records are lost, since no replica is left
-                consumer groups: go on from server 1, and may lack the latest committed offsets
+                cluster metadata: resumes from server 1, and may lack the latest changes
+                orders-0: resumes from server 1 at offset 7, and later records are lost; 1 of 3 replicas left
+                orders-1: all records are lost, because no replica remains
+                consumer groups: resume from server 1, and may lack the latest committed offsets
 
-                Nothing was changed. If these servers never come back:
+                Nothing was changed. If these servers are permanently lost:
                   cordwood cluster recover 2 3 --yes
 
                 """)
@@ -50,7 +50,7 @@ struct RecoveryTextTests {
                 down: server 3 (three)
                 nothing is lost: each partition has a majority of its replicas
 
-                If these servers never come back, let others take their place:
+                If these servers are permanently lost, move their replicas:
                   cordwood cluster drain 3
 
                 """)

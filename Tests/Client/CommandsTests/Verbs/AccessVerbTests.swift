@@ -24,9 +24,9 @@ struct AccessVerbTests {
                 "--group", "g")
             #expect(allowed.status == .success, "\(allowed.captured.console)")
             #expect(allowed.captured.console.contains("bob ALLOW READ TOPIC shop-*\n"))
-            #expect(allowed.captured.console.contains("their mode is off"))
+            #expect(allowed.captured.console.contains("the ACL mode is off"))
             let everybody = await run(server, "acl", "deny", "*", "all", "--topic", "shop-secret")
-            #expect(everybody.captured.console.contains("* is everybody"))
+            #expect(everybody.captured.console.contains("* matches all principals"))
 
             let listed = await run(server, "acl", "list", "--topic", "shop-secret", "-o", "json")
             let rows = try #require(try listed.captured.json() as? [[String: Any]])

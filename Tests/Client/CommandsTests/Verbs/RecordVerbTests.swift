@@ -113,7 +113,7 @@ struct RecordVerbTests {
             #expect(produced.status == .failed)
             #expect(
                 produced.captured.console.contains(
-                    "record 2 of the test cannot be read: there is no '|' behind %k  [CW-6001]"))
+                    "record 2 of the test cannot be read: missing '|' after %k  [CW-6001]"))
         }
     }
 
@@ -139,7 +139,7 @@ struct RecordVerbTests {
                 #expect(produced.status != .success)
                 for text in [
                     "record 4000 of \(path) was not stored: ", "[CW-1008]",
-                    "Stored: the 3999 records before it. Go on with: tail -n +4000 \(path)",
+                    "Stored: the 3999 records before it. Resume with: tail -n +4000 \(path)",
                 ] {
                     #expect(
                         produced.captured.console.contains(text), "\(produced.captured.console)")

@@ -143,7 +143,7 @@ struct ServerVerbTests {
         }
     }
 
-    @Test("verify finds sound logs sound, damage where it is, and repair gives up only that")
+    @Test("verify finds sound logs intact, damage where it is, and repair gives up only that")
     func verifyAndRepair() async throws {
         try await withFolder { folder in
             try await withServer(on: folder) { client in
@@ -152,7 +152,7 @@ struct ServerVerbTests {
             }
             let sound = await run("debug", "verify", folder)
             #expect(sound.status == .success, "\(sound.captured.console)")
-            #expect(sound.captured.console.contains("logs sound"))
+            #expect(sound.captured.console.contains("logs intact"))
 
             let store = try #require(try Self.largestStore(in: folder + "/partitions"))
             var bytes = try Data(contentsOf: URL(fileURLWithPath: store))
@@ -178,7 +178,7 @@ struct ServerVerbTests {
             #expect(await run("debug", "verify", folder).status == .success)
             let again = await run("debug", "repair", folder)
             #expect(again.status == .success)
-            #expect(again.captured.console.contains("nothing is damaged"))
+            #expect(again.captured.console.contains("no damage found"))
         }
     }
 

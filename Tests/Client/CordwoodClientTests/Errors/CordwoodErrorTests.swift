@@ -67,9 +67,9 @@ struct CordwoodErrorTests {
             let outer = RPCError(code: .unavailable, message: "no channel", cause: middle)
             return CordwoodError(outer, server: "host:1")
         }
-        #expect(error("no route").message == "no answer from host:1: no route")
+        #expect(error("no route").message == "no response from host:1: no route")
         let refused = error("connection reset (error set): Connection refused) (errno: 111)")
-        #expect(refused.message == "no answer from host:1: connection refused")
+        #expect(refused.message == "no response from host:1: connection refused")
         #expect(refused.hint == ErrorCode.unreachable.remedy)
     }
 

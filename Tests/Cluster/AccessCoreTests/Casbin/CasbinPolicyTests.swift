@@ -73,13 +73,13 @@ struct CasbinPolicyTests {
         arguments: [
             "p, root, *": "expected p, NAME, TOPIC, ACTION",
             "g, root, admins, x": "expected p, NAME, TOPIC, ACTION",
-            "p, *, orders, consume": "would be everybody",
-            "p, root, orders, delete": "the action is produce or consume",
+            "p, *, orders, consume": "would match every user",
+            "p, root, orders, delete": "the action must be produce or consume",
             #"p, "root, *, produce"#: "no closing quote",
             #"p, "ro"ot, *, produce"#: "expected a comma",
             #"p, ro"ot, *, produce"#: "must be quoted",
             "p, root, *, produce,": "expected p, NAME, TOPIC, ACTION",
-            "p, root, , produce": "a resource's name",
+            "p, root, , produce": "a resource name",
         ])
     func refusals(line: String, reason: String) {
         let fault = #expect(throws: Fault.self) { try Self.rules("p, root, *, produce\n\(line)") }

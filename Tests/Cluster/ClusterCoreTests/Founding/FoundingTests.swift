@@ -77,7 +77,7 @@ struct FoundingTests {
         #expect(first.step(ready) == .found)
         #expect(
             reason(first.step([ready[0]]))
-                == "all seeds, to found the cluster: c has not answered")
+                == "all seeds, to bootstrap the cluster: c has not responded")
         #expect(reason(first.step([ready[0], seen(server(2, store: 3))])) != nil)
         #expect(
             reason(first.step([ready[0], seen(server(2, store: 3, promise: 1), isAlive: false)]))
@@ -85,7 +85,8 @@ struct FoundingTests {
         #expect(reason(first.step(ready + [seen(server(2, store: 4, promise: 1))])) != nil)
         var stranger = server(2, store: 3, promise: 1)
         stranger.list = "m"
-        #expect(reason(first.step([ready[0], seen(stranger)]))?.contains("another list") == true)
+        #expect(
+            reason(first.step([ready[0], seen(stranger)]))?.contains("different seed list") == true)
     }
 
     @Test("a first seed with an empty disk does not found beside the cluster that it has founded")
@@ -103,7 +104,9 @@ struct FoundingTests {
     func others() {
         let first = seen(server(0, store: 1))
         #expect(server(1, store: 2).step([first]) == .promise(Self.store(1)))
-        #expect(reason(server(1, store: 2).step([]))?.contains("a, which founds") == true)
+        #expect(
+            reason(server(1, store: 2).step([]))?.contains("a to bootstrap the cluster: it") == true
+        )
         let bound = server(1, store: 2, promise: 1)
         #expect(reason(bound.step([first, member(of: 7, store: 7)])) != nil)
         #expect(bound.step([member(of: 1, store: 3)]) == .join([Self.store(1)]))

@@ -84,7 +84,7 @@ struct ClusterSurveyTests {
         survey.answers[2]?.report.oldCopies = [3]
         let problem = try #require(survey.health.problems.first { $0.kind == .oldCopy })
         #expect(problem.servers == [3] && !problem.isWarning)
-        #expect(problem.remedy.contains("empty directory"))
+        #expect(problem.remedy.contains("with an empty one"))
         #expect(!kinds(survey).contains(.serverDown))
     }
 
@@ -127,7 +127,7 @@ struct ClusterSurveyTests {
         let reminders = survey.health.problems.filter { $0.kind == .notInUse }
         #expect(
             reminders.map(\.remedy) == [
-                "When the work is done: cordwood cluster maintenance 2 off",
+                "When maintenance is complete: cordwood cluster maintenance 2 off",
                 "Remove the server: cordwood cluster remove 3",
             ])
         #expect(survey.health.isHealthy && survey.health.allowsRestart)
@@ -171,7 +171,7 @@ struct ClusterSurveyTests {
         #expect(kinds(survey) == [.noController, .noLeader, .serverDown, .serverDown])
         #expect(health.leaderlessCount == 2 && !health.allowsRestart)
         let problem = health.problems[1]
-        #expect(problem.message.contains("2 partitions without a leader"))
+        #expect(problem.message.contains("2 partitions offline"))
         #expect(problem.message.contains("orders-0, orders-1"))
         #expect(problem.remedy.hasPrefix("Start servers 2 and 3 again."))
         #expect(problem.remedy.hasSuffix("cordwood cluster recover"))
@@ -200,7 +200,7 @@ struct ClusterSurveyTests {
         let health = survey.health
         #expect(kinds(survey) == [.noLeader])
         #expect(
-            health.problems[0].message == "1 partition without a leader at the moment: orders-1")
+            health.problems[0].message == "1 partition currently without a leader: orders-1")
         #expect(!health.allowsRestart)
     }
 
@@ -221,13 +221,13 @@ struct ClusterSurveyTests {
         var health = survey.health
         #expect(
             health.problems.map(\.message) == [
-                "server 3 (c) does not answer the leaders of orders-0"
+                "server 3 (c) is not responding to the leaders of orders-0"
             ])
         survey.answers[1]?.report.leaderships[1].followers[1].missingCount = 7
         health = survey.health
         #expect(
             health.problems.map(\.message) == [
-                "server 3 (c) is catching up with orders-0: 7 batches are missing"
+                "server 3 (c) is catching up with orders-0: 7 batches behind"
             ])
         #expect(!health.allowsRestart && health.underReplicatedCount == 1)
         survey.answers[3]?.report.disk = .full
@@ -340,7 +340,7 @@ struct ClusterSurveyTests {
         ]
         #expect(
             survey.health.problems.map(\.message) == [
-                "the server new at 10.0.0.9:8401 waits to be admitted"
+                "the server new at 10.0.0.9:8401 is waiting to be admitted"
             ])
         survey.members = []
         let refusal = ServerReport.Refusal(name: "b", reason: "server 2 has the name")
@@ -364,8 +364,8 @@ struct ClusterSurveyTests {
         lose(2, &survey)
         #expect(!kinds(survey).contains(.sameName))
         let down = survey.health.problems.first { $0.kind == .serverDown }
-        #expect(down?.message == "server 2 (b) is down, and server 4 has taken its place")
-        #expect(down?.remedy.hasPrefix("Wait until server 4 has its replicas") == true)
+        #expect(down?.message == "server 2 (b) is down and has been replaced by server 4")
+        #expect(down?.remedy.hasPrefix("Wait until server 4 has copied its replicas") == true)
         #expect(!kinds(survey).contains(.notInUse), "it is named once")
     }
 

@@ -72,14 +72,14 @@ struct MembershipReviewTests {
         state.apply(.server(.remove(3)))
         #expect([0, 1, 2, 3, 4].filter(state.hasRemoved) == [3])
         let found = problems(.notAdmitted, state, [member("c", tags(3)), member("d", tags(4))])
-        #expect(found.map(\.message) == ["server 3 (c) was removed, and still runs at c:8401"])
+        #expect(found.map(\.message) == ["server 3 (c) was removed but is still running at c:8401"])
     }
 
     @Test("a copy is named once, whichever servers have refused it")
     func copies() {
         let copy = ServerReport.Refusal(name: "a copy", reason: "why")
         let found = problems(.copyRefused, cluster(of: 2), copies: [copy])
-        #expect(found.map(\.message) == ["a copy was refused: why"])
+        #expect(found.map(\.message) == ["a copy was rejected: why"])
         var report = ServerReport(time: 0)
         report.copies = [copy]
         #expect(ServerReport(report.encoded)?.copies == [copy])

@@ -36,7 +36,7 @@ struct PlacementChoiceTests {
         #expect(
             few
                 == Fault(
-                    .invalidSetting, "3 replicas need as many servers, and the cluster has 2"))
+                    .invalidSetting, "replication factor 3 exceeds the number of servers (2)"))
         for count in [0, 8, Int.min, Int.max] {
             #expect(throws: Fault.self) { try choose(1, .fixed(count), on: servers(9)) }
         }
@@ -45,7 +45,7 @@ struct PlacementChoiceTests {
         var drained = servers(3)
         drained[0].mode = .draining
         let used = #expect(throws: Fault.self) { try choose(1, .fixed(3), on: drained) }
-        #expect(used?.message.contains("2 of the cluster's 3 take new ones") == true)
+        #expect(used?.message.contains("available servers (2 of 3)") == true)
     }
 
     @Test("avoid drained servers, those in maintenance and full disks")

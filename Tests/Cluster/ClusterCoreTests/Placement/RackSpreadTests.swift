@@ -177,7 +177,10 @@ struct RackSpreadTests {
         cluster.settle()
         #expect(cluster.problems().isEmpty)
         let problems = cluster.problems(voters: before)
-        #expect(problems.map(\.message) == ["the loss of rack a would stop the metadata log, t0-0"])
+        #expect(
+            problems.map(\.message) == [
+                "the loss of rack a would take the metadata log, t0-0 offline"
+            ])
         #expect(problems.map(\.isWarning) == [false])
     }
 
@@ -193,7 +196,9 @@ struct RackSpreadTests {
         var lopsided = RackedCluster(["a", "a", "a", "b", "c"])
         lopsided.settle()
         #expect(
-            lopsided.problems().map(\.message) == ["the loss of rack a would stop the metadata log"]
+            lopsided.problems().map(\.message) == [
+                "the loss of rack a would take the metadata log offline"
+            ]
         )
         #expect(lopsided.problems().map(\.isWarning) == [true])
         var two = RackedCluster(["a", "a", "b", "b"])

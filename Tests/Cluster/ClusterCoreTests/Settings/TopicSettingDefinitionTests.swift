@@ -92,7 +92,7 @@ struct TopicSettingDefinitionTests {
             "later", .count(1...2), .number(\.segmentBytes), kafka: .int, featureLevel: 4, "Later.")
         try later.check("1", featureLevel: 4)
         let fault = #expect(throws: Fault.self) { try later.check("1", featureLevel: 3) }
-        #expect(fault?.message == "later needs feature level 4, and the cluster has 3")
+        #expect(fault?.message == "later requires feature level 4; the cluster is at level 3")
         try TopicSettingDefinition.check(TopicDefaults().entries, featureLevel: 0)
         try TopicSettingDefinition.check(TopicSettings.facts, featureLevel: 0)
     }

@@ -36,7 +36,7 @@ struct LossesTests {
     func replacements() throws {
         var state = state(4, [3, 4, 1].map { ReplicaSet(voters: [$0]) })
         let refusal = state.refusal(of: .server(.giveUp([3, 4])))
-        #expect(refusal?.message == "t-0 has replicas on lost servers alone")
+        #expect(refusal?.message == "all replicas of t-0 are on lost servers")
         giveUp([3, 4], in: &state)
         let placements = try #require(state.topic("t")?.placements)
         #expect(placements.map(\.wanted.voters) == [[2], [1], [1]])

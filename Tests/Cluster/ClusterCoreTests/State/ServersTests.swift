@@ -36,7 +36,7 @@ struct ServersTests {
             .admit(store: StoreID(rawValue: 102), name: "x", silent: nil))
         #expect(state.decide(known) == .server(2))
         #expect(state.server(2)?.name == "x")
-        #expect(state.refusal(of: .server(.remove(3)))?.message == "server 3 was not drained")
+        #expect(state.refusal(of: .server(.remove(3)))?.message == "server 3 has not been drained")
         state.apply(.server(.setMode(3, .draining)))
         #expect(state.decide(.server(.remove(3))) == .done)
         #expect(state.refusal(of: .server(.remove(3)))?.code == .memberNotFound)
@@ -111,7 +111,7 @@ struct ServersTests {
         let store = StoreID(rawValue: 9)
         for silent in [nil, 2] as [UInt32?] {
             let event = ClusterEvent.server(.admit(store: store, name: "a", silent: silent))
-            #expect(state.refusal(of: event)?.message == "server 1 has the name \"a\" already")
+            #expect(state.refusal(of: event)?.message == "server 1 already has the name \"a\"")
         }
     }
 
@@ -169,10 +169,10 @@ struct ServersTests {
         let partitions = [ReplicaSet(voters: [1, 2, 3]), ReplicaSet(voters: [3], learners: [1])]
         state.apply(.topic(.create(id: id, name: "t", partitions: partitions, settings: [])))
         let only = state.refusal(of: .server(.setMode(3, .maintenance)))
-        #expect(only?.message.contains("t-1 would have no majority") == true)
+        #expect(only?.message.contains("t-1 would lose its majority") == true)
         #expect(state.decide(.server(.setMode(1, .maintenance))) == .done)
         let second = state.refusal(of: .server(.setMode(2, .maintenance)))
-        #expect(second?.message.contains("t-0 would have no majority") == true)
+        #expect(second?.message.contains("t-0 would lose its majority") == true)
         state.apply(.server(.setMode(1, .open)))
         #expect(state.decide(.server(.setMode(2, .maintenance))) == .done)
     }

@@ -40,7 +40,7 @@ struct TopicsTests {
             #expect(state.decide(events[0]) == .done)
             #expect(
                 state.refusal(of: events[1])
-                    == Fault(.topicExists, "there is a topic t already"))
+                    == Fault(.topicExists, "topic t already exists"))
             #expect(state.topic("t")?.id == winner)
         }
     }
@@ -99,7 +99,9 @@ struct TopicsTests {
         #expect(reversed.decide(toFour) == .done)
         #expect(
             reversed.refusal(of: toThree)
-                == Fault(.invalidPartitionCount, "t has 4 partitions, and 3 is not more"))
+                == Fault(
+                    .invalidPartitionCount,
+                    "t has 4 partitions; the new count must be higher, not 3"))
         let gap = ClusterEvent.topic(.addPartitions(id: Self.id, first: 5, partitions: [one]))
         #expect(state.refusal(of: gap)?.code == .invalidPartitionCount)
     }

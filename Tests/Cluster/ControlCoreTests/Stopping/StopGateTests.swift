@@ -89,7 +89,7 @@ struct StopGateTests {
         let server = try StoppingServer(down: [3])
         server.leader = nil
         #expect(server.stop() == nil)
-        #expect(server.reasons == ["logs-0 has no leader that answers"])
+        #expect(server.reasons == ["logs-0 has no reachable leader"])
         server.failed = [2]
         #expect(server.pass() == .safe)
     }

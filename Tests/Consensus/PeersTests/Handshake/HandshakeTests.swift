@@ -175,7 +175,7 @@ struct HandshakeTests {
 
         var copy = Self.hello(1)
         copy.identity.store = PeerIdentity.store(of: 2)
-        #expect(refusal(of: Self.pair(copy))?.contains("copies of the same store") == true)
+        #expect(refusal(of: Self.pair(copy))?.contains("copies of the same data directory") == true)
 
         var seeker = Self.hello(1)
         seeker.expectedServer = 3
@@ -183,11 +183,11 @@ struct HandshakeTests {
         seeker.expectedServer = 2
         #expect(refusal(of: Self.pair(seeker)) == nil)
         seeker.expectedStore = 77
-        #expect(refusal(of: Self.pair(seeker))?.contains("expects the store") == true)
+        #expect(refusal(of: Self.pair(seeker))?.contains("expects store id") == true)
 
         var future = Self.hello(1)
         future.identity.versions = 2...4
-        #expect(refusal(of: Self.pair(future))?.contains("speaks versions 2 to 4") == true)
+        #expect(refusal(of: Self.pair(future))?.contains("protocol versions 2 to 4") == true)
 
         #expect(refusal(of: Self.pair { "\($0.name) is old" }) == "node-1 is old")
     }

@@ -89,7 +89,7 @@ struct ConnectionTests {
         } _: {
             first.network.setPeers([stalled.address])
             try await eventually("it is given up") { first.changes.contains(-2) }
-            #expect(!first.log.containing("no sign of life").isEmpty)
+            #expect(!first.log.containing("keepalive timed out").isEmpty)
         }
         await stalled.close()
     }

@@ -66,7 +66,7 @@ struct StrangerTests {
                 expected.store = 77
                 first.network.setPeers([expected])
                 try await eventually("both know the reason") {
-                    [first, second].allSatisfy { !$0.log.containing("expects the store").isEmpty }
+                    [first, second].allSatisfy { !$0.log.containing("expects store id").isEmpty }
                 }
                 #expect(first.changes.isEmpty)
                 // Calls to the address succeed, between further refusals.
@@ -75,7 +75,7 @@ struct StrangerTests {
                         .address(host: second.host, port: OwnAddress.port), kind: 1, payload: [],
                         timeout: .seconds(300))
                 }
-                #expect(second.log.containing("expects the store").count == 1)
+                #expect(second.log.containing("expects store id").count == 1)
             }
         }
     }

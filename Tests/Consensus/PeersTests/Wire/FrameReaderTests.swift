@@ -74,7 +74,7 @@ struct FrameReaderTests {
         #expect(throws: FrameFlaw.length(101, max: 100)) { try reader.frames(in: head) }
         for protocolBytes in ["GET / HTTP/1.1\r\n", "POST /a HTTP/1.1\r\n"] {
             let flaw = #expect(throws: FrameFlaw.self) { try frames(in: Array(protocolBytes.utf8)) }
-            #expect(flaw?.description == "an HTTP request came")
+            #expect(flaw?.description == "received an HTTP request")
         }
     }
 

@@ -31,9 +31,9 @@ import Testing
                 try await eventually("it has asked five times") {
                     try await other.statistics.sockets.streamsDialled >= 5
                 }
-                let said = lines.containing("no seed has answered")
+                let said = lines.containing("no seed has responded")
                 #expect(said.count == 1, "\(lines.tail(20))")
-                #expect(said.first?.contains("no key of this node opens the answer") == true)
+                #expect(said.first?.contains("no installed key can decrypt the response") == true)
             }
         }
     }

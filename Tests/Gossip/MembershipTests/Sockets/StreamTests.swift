@@ -99,7 +99,7 @@ import Testing
         try await withNode(testSettings("node", keys: [someKey])) { node in
             let answer = try await RawStream.exchange(node.boundEndpoint, ping())
             let seal = PacketSeal(keys: [someKey.bytes], label: [])
-            #expect(try refusal(in: answer, seal)?.contains("plain") == true)
+            #expect(try refusal(in: answer, seal)?.contains("is not encrypted") == true)
             #expect(try await node.dropped(.notEncrypted) == 1)
         }
     }
@@ -110,7 +110,7 @@ import Testing
             let seal = PacketSeal(keys: [someKey.bytes], label: [])
             let sealed = try #require(seal.seal(body: ping(), isDialled: true))
             let answer = try await RawStream.exchange(node.boundEndpoint, sealed)
-            #expect(try refusal(in: answer)?.contains("encrypted") == true)
+            #expect(try refusal(in: answer)?.contains("is encrypted") == true)
             #expect(try await node.dropped(.encrypted) == 1)
         }
     }

@@ -35,7 +35,7 @@ import Testing
         log.log(.failed([member]))
         let all = lines.texts
         #expect(all.count == 2 * LineLimit.linesMax + 2)
-        #expect(all.count { $0.hasPrefix("warning: a member was refused") } == LineLimit.linesMax)
+        #expect(all.count { $0.hasPrefix("warning: member rejected") } == LineLimit.linesMax)
         #expect(all.count { $0.hasPrefix("info: member") && $0.contains("friend") } == 2)
     }
 }

@@ -260,7 +260,7 @@ import Testing
         #expect(!report.isComplete)
         #expect(report.missing == ["b"])
         #expect(report.errorCount == 2)
-        #expect(report.answers.map(\.message) == ["no such key", "the answer cannot be read"])
+        #expect(report.answers.map(\.message) == ["no such key", "the response cannot be decoded"])
     }
 
     @Test("a listing counts who has which key")

@@ -51,7 +51,9 @@ struct EncryptedFrameTests {
         #expect(throws: WireError.truncated) {
             try EncryptedFrame(stream: [UInt8](frame.stream().dropLast()))
         }
-        #expect(throws: WireError.malformed("an encrypted stream goes on behind its frame")) {
+        #expect(
+            throws: WireError.malformed("an encrypted stream has trailing data after its frame")
+        ) {
             try EncryptedFrame(stream: frame.stream() + [0])
         }
         #expect(throws: WireError.tooLong(limit: EncryptedFrame.streamFrameMax)) {

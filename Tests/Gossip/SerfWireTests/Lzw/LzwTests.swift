@@ -54,7 +54,7 @@ struct LzwTests {
 
     @Test("a code that stands for nothing yet is malformed")
     func badCodes() {
-        let flaw = WireError.malformed("an LZW code stands for nothing yet")
+        let flaw = WireError.malformed("undefined LZW code")
         for codes in [
             packed(256, 258, 257), packed(258, 257), packed(97, 259, 257),
             packed(256, 97, 258, 256, 258, 257), packed(97, 511, 257),

@@ -120,7 +120,7 @@ struct SwimMessageTests {
 
     @Test("a name that is not UTF-8 makes its message malformed")
     func badText() {
-        #expect(throws: WireError.malformed("a text is not UTF-8")) {
+        #expect(throws: WireError.malformed("a string is not valid UTF-8")) {
             try packet(3, "a44e6f6465 a1ff")
         }
     }

@@ -115,6 +115,8 @@ struct StreamScannerTests {
 
     @Test("bytes that begin no value are malformed")
     func noValue() {
-        #expect(throws: WireError.malformed("c1 begins no value")) { try scan([0, 0x91, 0xc1]) }
+        #expect(throws: WireError.malformed("invalid MessagePack type byte c1")) {
+            try scan([0, 0x91, 0xc1])
+        }
     }
 }

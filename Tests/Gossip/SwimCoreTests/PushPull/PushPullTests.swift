@@ -200,7 +200,7 @@ struct PushPullTests {
         subject.receive(dead("odd"))
         let (stream, _) = begin(&subject)
         subject.receive(answer: state(record("a")), on: stream)
-        let reason = "odd speaks protocol 6 of memberlist, where 1 to 5 is common"
+        let reason = "odd uses memberlist protocol 6, but the cluster supports 1 to 5"
         #expect(isOutcome(subject.list.takePushPullOutcomes(), .refused(reason)))
     }
 

@@ -43,8 +43,8 @@ struct VersionCheckTests {
     @Test("that are refused say whose and which")
     func text() {
         let refusal = check(.current).refusal(of: "a", versions(1, 9, 9, 2, 5, 5)) ?? ""
-        #expect(refusal == "a speaks protocol 9 of memberlist, where 1 to 5 is common")
+        #expect(refusal == "a uses memberlist protocol 9, but the cluster supports 1 to 5")
         let serf = check(.current).refusal(of: "a", versions(1, 5, 2, 2, 9, 6)) ?? ""
-        #expect(serf == "a speaks protocol 6 of Serf, where 2 to 5 is common")
+        #expect(serf == "a uses Serf protocol 6, but the cluster supports 2 to 5")
     }
 }

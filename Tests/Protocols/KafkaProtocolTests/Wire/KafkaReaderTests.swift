@@ -56,7 +56,7 @@ struct KafkaReaderTests {
         }
         #expect(error?.reason == .cutShort)
         #expect(error?.position == 2)
-        #expect(error?.description == "it is cut short at byte 2")
+        #expect(error?.description == "it is truncated at byte 2")
     }
 
     @Test("a varint has at most five bytes and 32 bits")

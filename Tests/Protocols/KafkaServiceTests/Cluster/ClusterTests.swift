@@ -182,7 +182,7 @@ struct ClusterTests {
             ])
         #expect(
             response.topics[1].errorMessage
-                == "the replication factor is 1 to 2, or -1 for the cluster's choice, not 3")
+                == "the replication factor must be 1 to 2, or -1 for the default, not 3")
         await fixture.broker.close()
     }
 

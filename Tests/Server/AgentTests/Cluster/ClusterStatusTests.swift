@@ -73,7 +73,7 @@ struct ClusterStatusTests {
             }
             try await wait("its name is taken", at: 2, of: cluster) { health in
                 health.problems.contains {
-                    $0.kind == .sameName && $0.message.contains("server 2 has the name")
+                    $0.kind == .sameName && $0.message.contains("server 2 already has the name")
                 }
             }
             newcomer.cancel()

@@ -52,15 +52,16 @@ struct PeerJudgeTests {
     @Test("other stores are refused")
     func strangers() {
         var judge = judge
-        #expect(judge.judge(server(1, store: 11))?.reason.contains("another store") == true)
+        #expect(
+            judge.judge(server(1, store: 11))?.reason.contains("different data directory") == true)
     }
 
     @Test("servers that were given up are refused, whatever else is known of them")
     func lost() {
         var judge = judge
         judge.lost = [1, 9]
-        #expect(judge.judge(server(1, store: 10))?.reason.contains("given up") == true)
-        #expect(judge.judge(server(9, store: 90))?.reason.contains("given up") == true)
+        #expect(judge.judge(server(1, store: 10))?.reason.contains("declared lost") == true)
+        #expect(judge.judge(server(9, store: 90))?.reason.contains("declared lost") == true)
         #expect(judge.judge(server(3, store: 30)) == nil)
     }
 

@@ -94,7 +94,7 @@ struct LocalSocketTests {
             fileSystem: MachineDisk.open(), logger: log.logger)
         node.stop()
         try await node.run()
-        let lines = log.containing("no socket for administration")
+        let lines = log.containing("cannot open the local administration socket")
         #expect(lines.count == 1)
         #expect(lines.first?.contains("at most 103 bytes") == true)
     }

@@ -54,7 +54,7 @@ struct NodeTests {
                 try await Node.start(settings: settings, fileSystem: disk, logger: noLogger)
             }
             #expect(fault?.code == .addressInUse)
-            #expect(fault?.message == "\(first.grpcAddress) is taken by another program")
+            #expect(fault?.message == "\(first.grpcAddress) is already in use")
             #expect(fault?.hint?.contains("--listen") == true)
             // The failed start has released the lock of the data directory.
             try await withNode(on: disk) { _ in }

@@ -55,11 +55,11 @@ struct TLSNodeTests {
             (tls.certificate, tls.key) = (nil, nil)
             let nameless = try await refusal(of: node, tls)
             #expect(nameless.code == .unreachable)
-            #expect(nameless.message.contains("wants a certificate"), "\(nameless)")
+            #expect(nameless.message.contains("requires a client certificate"), "\(nameless)")
             tls.authorities = nil
             let distrustful = try await refusal(of: node, tls)
-            #expect(distrustful.message.contains("not signed by an authority"), "\(distrustful)")
-            #expect(try await refusal(of: node, nil).hint.contains("may want TLS"))
+            #expect(distrustful.message.contains("not signed by a CA"), "\(distrustful)")
+            #expect(try await refusal(of: node, nil).hint.contains("may require TLS"))
         }
     }
 
@@ -67,7 +67,7 @@ struct TLSNodeTests {
     func plaintext() async throws {
         try await withNode { node in
             let error = try await refusal(of: node, .init(authorities: files.authorities))
-            #expect(error.message.contains("does not speak TLS"), "\(error)")
+            #expect(error.message.contains("does not use TLS"), "\(error)")
         }
     }
 
@@ -81,7 +81,7 @@ struct TLSNodeTests {
                     _ = try await client.produce("default", Record("a"))
                 }
             }
-            #expect(error.message.contains("not signed by an authority"), "\(error)")
+            #expect(error.message.contains("not signed by a CA"), "\(error)")
             configuration.tls = .init(authorities: "/nowhere/ca.pem")
             let missing = try #require(throws: CordwoodError.self) {
                 _ = try CordwoodClient(configuration)

@@ -47,16 +47,16 @@ struct NamedKafkaSettingsTests {
     func refusals() {
         let cases: [(values: [String: String], text: String)] = [
             ([".address": ":9094"], "must be a loopback address"),
-            ([".advertise": "0.0.0.0:9094"], "which others can dial"),
+            ([".advertise": "0.0.0.0:9094"], "specific, reachable address"),
             ([".advertise": String(repeating: "a", count: 300) + ":1"], "cannot be"),
-            ([".tls.mode": "required"], "needs a certificate"),
-            ([".tls.client_auth": "optional"], "their authorities"),
-            ([".tls.client_auth": "required"], "cannot show certificates"),
+            ([".tls.mode": "required"], "requires a certificate"),
+            ([".tls.client_auth": "optional"], "requires a CA certificate"),
+            ([".tls.client_auth": "required"], "client certificates require TLS"),
             ([".sasl.mechanisms": "GSSAPI"], "cannot be"),
             (["auth.required": "true", "listen.kafka.address": "none"], "every Kafka listener"),
-            ([".adress": "a:1"], "there is no key"),
-            (["listen.kafka.named.Out.address": "a:1"], "there is no key"),
-            (["listen.kafka.named.ot.advertise": "a:1"], "needs an address"),
+            ([".adress": "a:1"], "unknown key"),
+            (["listen.kafka.named.Out.address": "a:1"], "unknown key"),
+            (["listen.kafka.named.ot.advertise": "a:1"], "requires an address"),
         ]
         for (values, text) in cases {
             #expect(loader(values).check().contains { $0.message.contains(text) }, "\(values)")

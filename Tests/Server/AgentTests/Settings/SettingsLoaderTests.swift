@@ -117,7 +117,7 @@ struct SettingsLoaderTests {
         let fault = try #require(faults.first)
         #expect(faults.count == 1)
         #expect(fault.code == .unknownKey)
-        #expect(fault.message.hasSuffix(".yaml:5: there is no key listen.grpc.adress"))
+        #expect(fault.message.hasSuffix(".yaml:5: unknown key listen.grpc.adress"))
         #expect(fault.hint == "Did you mean listen.grpc.address?")
     }
 
@@ -165,7 +165,7 @@ struct SettingsLoaderTests {
         #expect(fault.code == .invalidValue)
         #expect(fault.message == "flag: \(key) cannot be '\(text)'")
         let definition = try #require(SettingsTable.definitions.first { $0.key == key })
-        #expect(fault.hint == "Give \(definition.range).")
+        #expect(fault.hint == "Expected \(definition.range).")
         #expect(throws: fault) { try SettingsLoader(flags: [key: text]).load() }
     }
 
@@ -223,7 +223,7 @@ struct SettingsLoaderTests {
         let fault = try #require(faults.first)
         #expect(faults.count == 1)
         #expect(fault.code == .invalidValue)
-        #expect(fault.message.contains("disk.low must be disk.critical or more; disk.low is 1MiB"))
+        #expect(fault.message.contains("disk.low must be at least disk.critical; disk.low is 1MiB"))
         #expect(fault.message.contains(".yaml:2)"))
         for flags in [
             ["topics.default.max.message.bytes": "32MiB"],
@@ -268,9 +268,9 @@ struct SettingsFileTests {
     @Test(
         "a file that is not YAML is refused with the line",
         arguments: [
-            ("log: [\n", ":2: not YAML"), ("a: b: c\n", ":1: not YAML"),
-            ("log:\n  level: debug\nlog:\n  format: json\n", "a key stands twice: log"),
-            ("log.level: debug\nlog:\n  level: info\n", ":3: log.level stands on line 1 already"),
+            ("log: [\n", ":2: invalid YAML"), ("a: b: c\n", ":1: invalid YAML"),
+            ("log:\n  level: debug\nlog:\n  format: json\n", "duplicate key: log"),
+            ("log.level: debug\nlog:\n  level: info\n", ":3: log.level is already set on line 1"),
             ("- a\n", "expected keys and values"), ("just text", "expected keys and values"),
         ])
     func syntax(text: String, expected: String) throws {

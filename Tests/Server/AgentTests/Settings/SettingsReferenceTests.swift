@@ -33,7 +33,7 @@ struct SettingsReferenceTests {
         let page = SettingsReference.markdown()
         for definition in SettingsTable.definitions {
             #expect(page.contains("### `\(definition.key)`\n"))
-            #expect(page.contains("- Takes: \(definition.range)\n"))
+            #expect(page.contains("- Valid values: \(definition.range)\n"))
             #expect(page.contains("- Variable: `\(definition.variable)`\n"))
         }
         #expect(page.contains("| `retention.ms` |"))

@@ -41,7 +41,7 @@ struct MaintenanceTests {
                 }
             }
             let refusal = await refusal(of: .maintenance, for: 1, by: broker)
-            #expect(refusal == "without server 1 the cluster could not be changed")
+            #expect(refusal == "the metadata log would lose its quorum without server 1")
         }
     }
 
@@ -70,7 +70,7 @@ struct MaintenanceTests {
                     settings: [TopicOverride(name: "replicas", value: "3")]))
             try await broker.change(creation)
             let refusal = await refusal(of: .draining, for: 2, by: broker)
-            #expect(refusal == "logs is to have 3 replicas, and 2 servers would be left")
+            #expect(refusal == "logs requires 3 replicas, but only 2 servers would remain")
         }
     }
 }

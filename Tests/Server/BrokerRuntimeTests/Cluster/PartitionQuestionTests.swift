@@ -198,7 +198,7 @@ struct PartitionQuestionTests {
             }
             #expect(refusal?.code == .invalidPartitionCount)
             #expect(refusal?.message.contains("to server 4, which has room for ") == true)
-            #expect(refusal?.message.hasSuffix("allows 20 in all") == true)
+            #expect(refusal?.message.hasSuffix("allows 20 in total") == true)
             _ = try await create("narrow", 20, on: broker)
         } catch {
             await cluster.close()

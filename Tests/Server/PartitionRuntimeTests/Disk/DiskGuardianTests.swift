@@ -63,8 +63,8 @@ struct DiskGuardianTests {
             guardian.check(disk: context)
             let fault = try #require(context.refusal)
             #expect(fault.code == .diskFull)
-            #expect(fault.message.contains("5000 bytes left"))
-            #expect(fault.message.contains("from 1100000 on (disk.critical and disk.reserve)"))
+            #expect(fault.message.contains("5000 bytes free"))
+            #expect(fault.message.contains("require 1100000 (disk.critical and disk.reserve)"))
         }
     }
 
@@ -76,7 +76,7 @@ struct DiskGuardianTests {
             disk.faults.room = .always
             guardian.noteDiskFull(disk: context)
             let message = try #require(context.refusal).message
-            #expect(message.contains("found no room, although"))
+            #expect(message.contains("lack of space, although"))
             #expect(!message.contains("although 0 bytes"))
             for _ in 0..<100 {
                 time.advance(milliseconds: 1000)

@@ -26,23 +26,23 @@ struct StorageEventTests {
         let events: [(StorageEvent, String)] = [
             (
                 .diskFull(free: 7, Fault(.diskFull, "7 bytes are left")),
-                "error: the disk is full: appends are refused until there is room "
+                "error: the disk is full: writes are rejected until space is freed "
                     + "err_code=CW-2001 error=7 bytes are left free=7"
             ),
-            (.diskHasRoom, "notice: the disk has room again "),
+            (.diskHasRoom, "notice: disk space has recovered "),
             (
                 .storageFailed(partition, error),
-                "critical: storage failed; the partition takes no records until the server is "
+                "critical: storage failed; the partition rejects writes until the server is "
                     + "restarted or the replica is rebuilt err_code=CW-2002 error=\(error) partition=logs-3"
             ),
             (
                 .datedInFuture(partition, latest: Timestamp(milliseconds: 9)),
-                "warning: records are dated in the future; retention counts them from their "
-                    + "arrival partition=logs-3 timestamp_ms=9 topic=logs"
+                "warning: record timestamps are in the future; retention uses their "
+                    + "arrival time partition=logs-3 timestamp_ms=9 topic=logs"
             ),
             (
                 .replica(partition, .woke),
-                "debug: a replica rests no more event=woke partition=logs-3"
+                "debug: replica became active event=woke partition=logs-3"
             ),
         ]
         let lines = LogLines()

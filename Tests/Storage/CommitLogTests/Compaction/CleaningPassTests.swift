@@ -256,7 +256,7 @@ struct CleaningPassTests {
         try harness.append(["key=1", "large=" + String(repeating: "x", count: 300)])
         try harness.append(["key=2"])
         let error = #expect(throws: LogError.self) { try harness.clean() }
-        #expect("\(try #require(error))".contains("batch at offset 0 that cannot be cleaned"))
+        #expect("\(try #require(error))".contains("batch at offset 0 that cannot be compacted"))
         #expect(try harness.log.cleanOffset == .zero && harness.records() == harness.history)
         harness.limits.batchSizeMax = 400
         try harness.clean()
