@@ -16,15 +16,12 @@ extension GroupServiceProvider {
         _ answer: (Request, RequestScope) async throws -> Response
     ) async throws -> ServerResponse<Response> {
         try await withStatus {
-            try RequestChecks.groupName(group)
             let scope = serviceContext.scope(of: request.metadata, context)
-            guard request.metadata.callRoute != .passed else {
-                return ServerResponse(message: try await answer(request.message, scope))
-            }
-            guard let server = try scope.coordinator(of: group, for: operation) else {
-                throw Fault(.notLeader, "the group \(group) has no coordinator at the moment")
-            }
-            return try await ask(server, request, context, in: scope, answer)
+            guard
+                let server = try broker.remoteCoordinator(
+                    of: group, for: operation, request.metadata, in: scope)
+            else { return ServerResponse(message: try await answer(request.message, scope)) }
+            return try await relay.pass(request, context, in: scope, to: server)
         }
     }
 
@@ -51,12 +48,31 @@ extension GroupServiceProvider {
         _ number: UInt32, _ request: ServerRequest<Request>, _ context: ServerContext,
         in scope: RequestScope, _ answer: (Request, RequestScope) async throws -> Response
     ) async throws -> ServerResponse<Response> {
-        if number == broker.serverNumber {
+        guard let server = try broker.remoteServer(number) else {
             return ServerResponse(message: try await answer(request.message, scope))
         }
-        guard let server = broker.server(number) else {
-            throw Fault(.unreachable, "there is no connection to server \(number)")
-        }
         return try await relay.pass(request, context, in: scope, to: server)
+    }
+}
+
+extension GuardedBroker {
+    /// Returns the server to forward a call about a group to; `nil` if it is answered here.
+    func remoteCoordinator(
+        of group: String, for operation: Operation, _ metadata: Metadata, in scope: RequestScope
+    ) throws(Fault) -> ServerDescription? {
+        try RequestChecks.groupName(group)
+        guard metadata.callRoute != .passed else { return nil }
+        guard let number = try scope.coordinator(of: group, for: operation) else {
+            throw Fault(.notLeader, "group \(group) currently has no coordinator")
+        }
+        return try remoteServer(number)
+    }
+
+    fileprivate func remoteServer(_ number: UInt32) throws(Fault) -> ServerDescription? {
+        guard number != serverNumber else { return nil }
+        guard let found = server(number) else {
+            throw Fault(.unreachable, "no connection to server \(number)")
+        }
+        return found
     }
 }

@@ -9,7 +9,7 @@ internal import LogAPI
 internal import Records
 internal import SwiftProtobuf
 
-/// cordwood.v1.GroupService: lists, describes, resets and deletes consumer groups.
+/// cordwood.v1.GroupService: manages consumer groups, and serves their members.
 struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     /// The limit for groups on one page.
     static let pageSizeMax = 1000
@@ -18,9 +18,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     /// The number of partitions after which a coordinator describes no further group for a page.
     private static let describedPartitionsMax = 40_000
     /// The possible states of a group.
-    static let states = [
-        "Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead",
-    ]
+    static let states = GroupState.allCases.map(\.rawValue)
 
     let serviceContext: ServiceContext
 
@@ -67,6 +65,53 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
             of: request.message.group, for: .delete, request, context, delete)
     }
 
+    func getGroupSettings(
+        request: ServerRequest<Cordwood_V1_GetGroupSettingsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_GetGroupSettingsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let request = request.message
+        return try await answer {
+            try RequestChecks.groupName(request.group)
+            let settings = try scope.groupSettings(of: request.group)
+            return .with { $0.settings = settings.map(Self.message(of:)) }
+        }
+    }
+
+    func configureGroup(
+        request: ServerRequest<Cordwood_V1_ConfigureGroupRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ConfigureGroupResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        let request = request.message
+        return try await answer {
+            try RequestChecks.groupName(request.group)
+            try await scope.configureGroup(request.group, set: request.set, reset: request.reset)
+            let group = Resource(.group, request.group)
+            guard scope.allows(.describeConfigs, on: group, isSilent: true) else { return .init() }
+            let settings = try scope.groupSettings(of: request.group)
+            return .with { $0.settings = settings.map(Self.message(of:)) }
+        }
+    }
+
+    func heartbeat(
+        request: StreamingServerRequest<Cordwood_V1_HeartbeatRequest>, context: ServerContext
+    ) async throws -> StreamingServerResponse<Cordwood_V1_HeartbeatResponse> {
+        HeartbeatStream(request: request, context: context, serviceContext: serviceContext).response
+    }
+
+    func commitOffsets(
+        request: ServerRequest<Cordwood_V1_CommitOffsetsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_CommitOffsetsResponse> {
+        try await askCoordinator(
+            of: request.message.group, for: .read, request, context, MemberRequests.commit)
+    }
+
+    func fetchOffsets(
+        request: ServerRequest<Cordwood_V1_FetchOffsetsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_FetchOffsetsResponse> {
+        try await askCoordinator(
+            of: request.message.group, for: .describe, request, context, MemberRequests.fetch)
+    }
+
     /// The order of groups in a listing.
     ///
     /// It is the order of `String`, which all releases page by. Bytes break the tie between two
@@ -82,11 +127,11 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     ) async throws -> Cordwood_V1_ListGroupsResponse {
         if let unknown = request.states.first(where: { !Self.states.contains($0) }) {
             throw Fault(
-                .invalidArgument, "groups are never in a state '\(unknown)'",
-                hint: "The states are \(Self.states.joined(separator: ", ")).")
+                .invalidArgument, "unknown group state '\(unknown)'",
+                hint: "Valid states are \(Self.states.joined(separator: ", ")).")
         }
         guard request.pageSize >= 0 else {
-            throw Fault(.invalidArgument, "a page has no \(request.pageSize) groups")
+            throw Fault(.invalidArgument, "page size \(request.pageSize) is negative")
         }
         let found = try await scope.listGroups()
             .filter { request.states.isEmpty || request.states.contains($0.state) }
@@ -96,7 +141,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         var response = Cordwood_V1_ListGroupsResponse()
         response.groups = found.prefix(pageSize).map {
             message(
-                $0.id, state: $0.state, protocolType: $0.protocolType,
+                $0.id, type: $0.type, state: $0.state, protocolType: $0.protocolType,
                 memberCount: $0.memberCount)
         }
         if found.count > pageSize { response.nextPageToken = found[pageSize - 1].id }
@@ -155,7 +200,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         let groups = try scope.recording(change).groups(for: .delete, on: request.group)
         let named = try ResetPlan.partitions(of: request.topics, serviceContext, in: scope)
         guard !named.isEmpty else {
-            throw Fault(.invalidArgument, "the request names no topic")
+            throw Fault(.invalidArgument, "at least one topic is required")
         }
         let committed = try await groups.describeGroup(request.group).offsets
         let chosen = committed.filter { offset in
@@ -184,11 +229,20 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         return request.pageSize == 0 ? limit : min(Int(request.pageSize), limit)
     }
 
+    private static func message(of setting: SettingDescription) -> Cordwood_V1_Setting {
+        .with {
+            $0.name = setting.name
+            $0.value = setting.value
+            $0.isSet = setting.isSet
+        }
+    }
+
     private func message(
-        _ name: String, state: String, protocolType: String, memberCount: Int
+        _ name: String, type: String, state: String, protocolType: String, memberCount: Int
     ) -> Cordwood_V1_Group {
         .with {
             $0.name = name
+            $0.type = type
             $0.state = state
             $0.protocolType = protocolType
             $0.memberCount = Int32(clamping: memberCount)
@@ -218,10 +272,11 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
             }
             var response = Cordwood_V1_DescribeGroupResponse()
             response.group = message(
-                group.id, state: group.state, protocolType: group.protocolType,
+                group.id, type: group.type, state: group.state, protocolType: group.protocolType,
                 memberCount: group.members.count)
             response.protocol = group.protocolName
             response.generation = group.generation
+            if let epoch = group.assignmentEpoch { response.assignmentEpoch = epoch }
             response.members = group.members.map(Cordwood_V1_GroupMember.init)
             response.offsets = rows.sorted {
                 ($0.partition.topic, $0.partition.partition)
@@ -264,6 +319,7 @@ extension GroupDescription {
         group.offsets.removeAll { !sees($0.topic) }
         for member in group.members.indices {
             group.members[member].partitions.removeAll { !sees($0.topic) }
+            group.members[member].targetPartitions?.removeAll { !sees($0.topic) }
         }
         return group
     }
@@ -299,13 +355,13 @@ extension GroupCoordinator {
         }
         switch (answer.error, refusals.first) {
         case (nil, nil): return
-        case (.groupIDNotFound, _): throw Fault(.groupNotFound, "there is no group \(group)")
-        case (.nonEmptyGroup, _): throw Fault(.groupNotEmpty, "the group \(group) has members")
+        case (.groupIDNotFound, _): throw Fault(.groupNotFound, "group \(group) does not exist")
+        case (.nonEmptyGroup, _): throw Fault(.groupNotEmpty, "group \(group) has active members")
         case (nil, (let topic, .groupSubscribedToTopic)?):
             throw Fault(.groupNotEmpty, "members of \(group) are subscribed to \(topic)")
         case (let error, let refusal):
             let reason = error ?? refusal?.1 ?? .coordinatorNotAvailable
-            throw Fault(.overloaded, "the groups cannot be asked now: \(reason)")
+            throw Fault(.overloaded, "the group coordinator is not available: \(reason)")
         }
     }
 }
@@ -327,6 +383,11 @@ extension Cordwood_V1_GroupMember {
         if let instance = member.instanceID { instanceID = instance }
         clientID = member.clientID
         clientHost = member.clientHost
+        type = member.type
+        if let memberEpoch = member.epoch { epoch = memberEpoch }
+        targetAssignment = (member.targetPartitions ?? []).sorted().map {
+            Cordwood_V1_TopicPartition($0.topic, $0.partition)
+        }
         assignment = member.partitions.sorted().map {
             Cordwood_V1_TopicPartition($0.topic, $0.partition)
         }

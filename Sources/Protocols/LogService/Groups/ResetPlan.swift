@@ -32,12 +32,12 @@ enum OffsetTarget: Sendable, Equatable {
             self = .query(.timestamp(now.advanced(by: -milliseconds)))
         case .last(let count):
             guard count >= 0 else {
-                throw Fault(.invalidArgument, "a position \(count) records before the end is none")
+                throw Fault(.invalidArgument, "record count \(count) is negative")
             }
             self = .query(.last(count))
         case .shift(let count): self = .shift(count)
         case nil:
-            throw Fault(.invalidArgument, "the request does not say where the group is to go on")
+            throw Fault(.invalidArgument, "a position to reset to is required")
         }
     }
 }
@@ -100,19 +100,19 @@ struct ResetPlan: Sendable {
         let count = topics.reduce(0) { $0 + max(1, $1.partitions.count) }
         guard count <= limit else {
             throw Fault(
-                .invalidArgument, "the request names \(count) partitions, the limit is \(limit)")
+                .invalidArgument, "the request has \(count) partitions; the limit is \(limit)")
         }
         var seen: Set<String> = []
         var named: [Named] = []
         for message in topics {
             try RequestChecks.topicName(message.topic)
             guard seen.insert(message.topic).inserted else {
-                throw Fault(.invalidArgument, "the request names \(message.topic) twice")
+                throw Fault(.invalidArgument, "topic \(message.topic) is listed twice")
             }
             let numbers = message.partitions.map(Int.init)
             guard Set(numbers).count == numbers.count else {
                 throw Fault(
-                    .invalidArgument, "the request names a partition of \(message.topic) twice")
+                    .invalidArgument, "a partition of \(message.topic) is listed twice")
             }
             _ = try scope.topic(message.topic, for: .read)
             for number in numbers {
@@ -140,8 +140,8 @@ struct ResetPlan: Sendable {
                 let name = missing.map { "partition \($0) of \(topic)" } ?? topic
                 throw Fault(
                     .invalidArgument,
-                    "\(group) has committed no offset of \(name), so there is nothing to shift",
-                    hint: "Name a place to go on at, such as the start or the end.")
+                    "cannot shift: \(group) has no committed offset for \(name)",
+                    hint: "Reset to a position instead, such as the start or the end.")
             }
             chosen += found
         }
