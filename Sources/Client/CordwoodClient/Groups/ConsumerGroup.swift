@@ -4,7 +4,7 @@ public import Records
 
 /// A consumer group: programs that share the partitions of topics, with their committed offsets.
 ///
-/// Members join over Kafka's protocol; this library manages groups but does not join them.
+/// Its members are Kafka clients, or instances of ``GroupConsumer``.
 public struct ConsumerGroup: Sendable, Hashable {
     /// The name, which members call `group.id`.
     public let name: String
@@ -17,6 +17,8 @@ public struct ConsumerGroup: Sendable, Hashable {
     public let memberCount: Int
     /// The node that coordinates the group.
     public let coordinator: Coordinator
+    /// The rebalance protocol: `classic` or `consumer` (KIP-848).
+    public internal(set) var type = "classic"
 
     /// The state of a group, by Kafka's name; newer servers may send more states.
     public struct State: RawRepresentable, Sendable, Hashable {
@@ -32,6 +34,10 @@ public struct ConsumerGroup: Sendable, Hashable {
         public static let preparingRebalance = Self(rawValue: "PreparingRebalance")
         /// All members have joined; the group's leader assigns the partitions.
         public static let completingRebalance = Self(rawValue: "CompletingRebalance")
+        /// The target assignment of a group of the type `consumer` is out of date.
+        public static let assigning = Self(rawValue: "Assigning")
+        /// Members of a group of the type `consumer` are moving to their target assignments.
+        public static let reconciling = Self(rawValue: "Reconciling")
         /// All members have their assignment and consume.
         public static let stable = Self(rawValue: "Stable")
         /// The group is being deleted.
@@ -53,17 +59,19 @@ public struct GroupDescription: Sendable, Hashable {
     public let group: ConsumerGroup
     /// The assignment strategy, such as `range`; empty without members.
     public let assignor: String
-    /// The generation, which grows with each rebalance.
+    /// The generation or group epoch, which grows with each rebalance.
     public let generation: Int
     /// The members, by id.
     public let members: [GroupMember]
     /// The partitions that were committed or assigned, by topic and number.
     public let offsets: [GroupOffset]
+    /// The group epoch of the target assignments; `nil` for a classic group.
+    public internal(set) var assignmentEpoch: Int?
 }
 
 /// A member of a group.
 public struct GroupMember: Sendable, Hashable {
-    /// The member id, assigned by the coordinator.
+    /// The member id.
     public let id: String
     /// The instance id of a static member, which survives restarts; `nil` for dynamic members.
     public let instanceID: String?
@@ -73,14 +81,31 @@ public struct GroupMember: Sendable, Hashable {
     public let clientHost: String
     /// The assigned partitions, by topic and number.
     public let assignment: [GroupPartition]
+    /// The member's protocol: `classic` or `consumer`.
+    public internal(set) var type = "classic"
+    /// The member epoch; `nil` in a classic group.
+    public internal(set) var epoch: Int?
+    /// The partitions that the member will own after the rebalance; `nil` in a classic group.
+    public internal(set) var targetAssignment: [GroupPartition]?
 }
 
 /// A partition, by its topic's name.
-public struct GroupPartition: Sendable, Hashable {
+public struct GroupPartition: Sendable, Hashable, Comparable {
     /// The topic's name.
     public let topic: String
     /// The partition's number.
     public let partition: Int
+
+    /// Creates the name of a partition.
+    public init(topic: String, partition: Int) {
+        self.topic = topic
+        self.partition = partition
+    }
+
+    /// Orders by topic, then by number.
+    public static func < (left: Self, right: Self) -> Bool {
+        (left.topic, left.partition) < (right.topic, right.partition)
+    }
 }
 
 /// The committed offset and the lag of a group in one partition.

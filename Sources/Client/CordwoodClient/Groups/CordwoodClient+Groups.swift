@@ -126,9 +126,7 @@ extension CordwoodClient {
         let answer = try await servers.call { server, options in
             try await server.groups.deleteOffsets(request, options: options)
         }
-        return answer.deleted.map {
-            GroupPartition(topic: $0.topic, partition: Int($0.partition))
-        }
+        return answer.deleted.map(GroupPartition.init)
     }
 
     /// Deletes a group without members, together with its committed offsets.
@@ -140,6 +138,38 @@ extension CordwoodClient {
         _ = try await servers.call { server, options in
             try await server.groups.deleteGroup(request, options: options)
         }
+    }
+
+    /// Returns the settings of a group, including defaults, by name; the group need not exist.
+    public func groupSettings(_ name: String) async throws(CordwoodError) -> [Topic.Setting] {
+        var request = Cordwood_V1_GetGroupSettingsRequest()
+        request.group = name
+        let answer = try await servers.read { server, options in
+            try await server.groups.getGroupSettings(request, options: options)
+        }
+        return answer.settings.map { .init(name: $0.name, value: $0.value, isSet: $0.isSet) }
+    }
+
+    /// Changes settings of a group, which apply from each member's next heartbeat.
+    ///
+    /// - Parameters:
+    ///   - name: The group, which need not exist.
+    ///   - set: New values by name, such as `consumer.session.timeout.ms`.
+    ///   - reset: The names of settings to reset to their defaults.
+    /// - Returns: All settings after the change.
+    /// - Throws: ``CordwoodError/Code/unknownSetting``, ``CordwoodError/Code/invalidSetting``.
+    @discardableResult
+    public func configureGroup(
+        _ name: String, set: [String: String] = [:], reset: [String] = []
+    ) async throws(CordwoodError) -> [Topic.Setting] {
+        var request = Cordwood_V1_ConfigureGroupRequest()
+        request.group = name
+        request.set = set
+        request.reset = reset
+        let answer = try await servers.call { server, options in
+            try await server.groups.configureGroup(request, options: options)
+        }
+        return answer.settings.map { .init(name: $0.name, value: $0.value, isSet: $0.isSet) }
     }
 
     /// The partitions as protobuf messages.
@@ -167,6 +197,7 @@ extension ConsumerGroup {
             protocolType: message.protocolType, memberCount: Int(message.memberCount),
             coordinator: Coordinator(
                 nodeID: message.coordinator.nodeID, address: message.coordinator.address))
+        if !message.type.isEmpty { type = message.type }
     }
 }
 
@@ -175,7 +206,8 @@ extension GroupDescription {
         self.init(
             group: ConsumerGroup(message.group), assignor: message.protocol,
             generation: Int(message.generation), members: message.members.map(GroupMember.init),
-            offsets: message.offsets.map(GroupOffset.init))
+            offsets: message.offsets.map(GroupOffset.init),
+            assignmentEpoch: message.hasAssignmentEpoch ? Int(message.assignmentEpoch) : nil)
     }
 }
 
@@ -184,9 +216,18 @@ extension GroupMember {
         self.init(
             id: message.id, instanceID: message.hasInstanceID ? message.instanceID : nil,
             clientID: message.clientID, clientHost: message.clientHost,
-            assignment: message.assignment.map {
-                GroupPartition(topic: $0.topic, partition: Int($0.partition))
-            })
+            assignment: message.assignment.map(GroupPartition.init))
+        if !message.type.isEmpty { type = message.type }
+        if message.hasEpoch {
+            epoch = Int(message.epoch)
+            targetAssignment = message.targetAssignment.map(GroupPartition.init)
+        }
+    }
+}
+
+extension GroupPartition {
+    fileprivate init(_ message: Cordwood_V1_TopicPartition) {
+        self.init(topic: message.topic, partition: Int(message.partition))
     }
 }
 

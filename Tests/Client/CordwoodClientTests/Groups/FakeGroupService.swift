@@ -88,6 +88,30 @@ final class FakeGroupService: Cordwood_V1_GroupService.SimpleServiceProtocol {
         throw FakeLog.failure(.groupNotEmpty, .failedPrecondition, "the group has members")
     }
 
+    func getGroupSettings(
+        request: Cordwood_V1_GetGroupSettingsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_GetGroupSettingsResponse { throw Self.unimplemented }
+
+    func configureGroup(
+        request: Cordwood_V1_ConfigureGroupRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_ConfigureGroupResponse { throw Self.unimplemented }
+
+    func commitOffsets(
+        request: Cordwood_V1_CommitOffsetsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_CommitOffsetsResponse { throw Self.unimplemented }
+
+    func fetchOffsets(
+        request: Cordwood_V1_FetchOffsetsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_FetchOffsetsResponse { throw Self.unimplemented }
+
+    func heartbeat(
+        request: RPCAsyncSequence<Cordwood_V1_HeartbeatRequest, any Error>,
+        response: RPCWriter<Cordwood_V1_HeartbeatResponse>, context: ServerContext
+    ) async throws { throw Self.unimplemented }
+
+    /// The calls of members are tested against a real server.
+    private static let unimplemented = RPCError(code: .unimplemented, message: "not implemented")
+
     private static func group(_ name: String) -> Cordwood_V1_Group {
         var group = Cordwood_V1_Group()
         group.name = name
