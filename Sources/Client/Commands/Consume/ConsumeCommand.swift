@@ -14,13 +14,13 @@ struct ConsumeCommand: Verb {
             "cordwood consume orders --follow",
             #"cordwood consume orders --from @-15m -f '%o %k %v\n'"#,
             """
-            Begins at the start and ends at the end that the topic has now, unless told otherwise.
-            With --latest it prints what a compacted topic stands for: the last record of each key.
-            By default it skips aborted records, and stops before the first open transaction.
+            By default, reads from the start to the current end, skips aborted records, and \
+            stops before the first open transaction. --latest prints only the last record of each \
+            key. To share partitions and commit offsets, use `cordwood group consume`.
 
-            On a terminal each record is a line with its place and key. Elsewhere, or with -o raw,
-            the values' own bytes are printed, each with a newline behind it: what was produced
-            from a file comes out as it went in.
+            On a terminal, each line shows a record's partition, offset, key and value. Otherwise, \
+            or with -o raw, each value is printed unchanged and followed by a newline, so a produced \
+            file is reproduced exactly.
 
             FORMAT (-f): \(RecordTemplate.fields)
             """))
@@ -32,13 +32,13 @@ struct ConsumeCommand: Verb {
         name: .long, parsing: .unconditional,
         help: ArgumentHelp(
             "start, end, -10 (the last ten), an offset, @2026-01-31T10:00Z or @-15m.",
-            valueName: "place"),
+            valueName: "position"),
         transform: StartText.option)
     var from = StartText.position(.start)
 
     @Option(
         name: [.customShort("n"), .long],
-        help: ArgumentHelp("End after so many records.", valueName: "number"))
+        help: ArgumentHelp("Exit after this many records.", valueName: "number"))
     var count: Int?
 
     @Flag(help: "Wait for more records at the end.")
@@ -57,7 +57,7 @@ struct ConsumeCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
-            "With --latest, the limit for the records. (default: 256MiB)", valueName: "size"),
+            "With --latest, the memory limit. (default: 256MiB)", valueName: "size"),
         transform: SizeText.bytes)
     var memory: Int?
 
@@ -65,68 +65,30 @@ struct ConsumeCommand: Verb {
         name: [.short, .long], help: "The partition to read; may be repeated. (default: all)")
     var partition: [Int] = []
 
-    @Option(
-        name: [.short, .long],
-        help: ArgumentHelp(#"How a record is printed, such as '%k\t%v\n'."#))
-    var format: String?
-
-    @Option(
-        name: [.customShort("D"), .long],
-        help: ArgumentHelp(
-            #"What stands behind each value with -o raw (default: '\n')."#, valueName: "text"))
-    var delimiter: String?
-
-    @Option(
-        name: [.short, .customLong("output")],
-        help: ArgumentHelp(
-            "raw, table, json or jsonl. (default: table on a terminal, raw elsewhere)",
-            valueName: "format"))
-    var output: RecordOutput?
-
+    @OptionGroup var format: RecordFormatOptions
     @OptionGroup var connection: ClientOptions
 
     func check() throws(Fault) {
-        if format != nil, output != nil || delimiter != nil {
-            throw Fault(
-                .invalidUsage, "--format says all about how records are printed",
-                hint: "Leave --output and --delimiter out.")
-        }
-        if let output, output != .raw, delimiter != nil {
-            throw Fault(
-                .invalidUsage, "--delimiter is for -o raw", hint: "Leave one of them out.")
-        }
         if let count, count < 1 {
-            throw Fault(.invalidUsage, "the number of records is \(count)", hint: "-n 10")
+            throw Fault(.invalidUsage, "--count must be positive, not \(count)", hint: "-n 10")
         }
         if latest, follow || from != .position(.start) {
             throw Fault(
-                .invalidUsage, "--latest reads a topic from its start to its end",
-                hint: "Leave --from and --follow out.")
+                .invalidUsage, "--latest cannot be combined with --from or --follow",
+                hint: "Remove --from and --follow.")
         }
         if latest, isolation != .committed {
             throw Fault(
-                .invalidUsage, "--latest reads committed records", hint: "Leave --isolation out.")
+                .invalidUsage, "--latest reads only committed records", hint: "Remove --isolation.")
         }
         if !latest, !key.isEmpty || memory != nil {
-            throw Fault(.invalidUsage, "--key and --memory are for --latest", hint: "Add --latest.")
+            throw Fault(.invalidUsage, "--key and --memory require --latest", hint: "Add --latest.")
         }
-        _ = try form(isTerminal: false)
-    }
-
-    /// The format for the records, from the options.
-    func form(isTerminal: Bool) throws(Fault) -> RecordPrinter.Form {
-        if let format { return .template(try RecordTemplate(format)) }
-        let isRaw = !isTerminal || delimiter != nil
-        switch output ?? (isRaw ? .raw : .table) {
-        case .raw: return .raw(delimiter: try EscapedText.bytes(delimiter ?? "\n"))
-        case .table: return .table
-        case .json: return .json
-        case .jsonl: return .jsonl
-        }
+        _ = try format.form(isTerminal: false)
     }
 
     func perform(in session: Session) async throws {
-        let printer = RecordPrinter(try form(isTerminal: session.output.isTerminal))
+        let printer = RecordPrinter(try format.form(isTerminal: session.output.isTerminal))
         var run = Run(printer: printer, session: session, remaining: count ?? .max)
         do {
             try await connection.withClient(in: session) { client in
@@ -211,12 +173,4 @@ struct ConsumeCommand: Verb {
 enum IsolationText: String, Sendable, CaseIterable, ExpressibleByArgument {
     case committed
     case uncommitted
-}
-
-/// The output formats for records.
-enum RecordOutput: String, Sendable, CaseIterable, ExpressibleByArgument {
-    case raw
-    case table
-    case json
-    case jsonl
 }

@@ -8,14 +8,15 @@ internal import Faults
 struct GroupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "group",
-        abstract: "Look at consumer groups, move them to other offsets, and delete them.",
+        abstract: "Inspect, join, configure, reset and delete consumer groups.",
         discussion: examples(
             "cordwood group lag billing",
             "cordwood group reset billing --topic orders --to @-1h",
-            "Groups are made by their members, which join by Kafka's protocol."),
+            "A group is created when its first member joins."),
         subcommands: [
             GroupListCommand.self, GroupDescribeCommand.self, GroupLagCommand.self,
-            GroupResetCommand.self, GroupDeleteCommand.self,
+            GroupConsumeCommand.self, GroupConfigCommand.self, GroupResetCommand.self,
+            GroupDeleteCommand.self,
         ])
 }
 
@@ -26,8 +27,8 @@ struct GroupListCommand: Verb {
         discussion: examples(
             "cordwood group list", "cordwood group list --state stable --state empty -o json",
             """
-            STATES: stable (members consume), empty (no members), preparing-rebalance (members join), \
-            completing-rebalance (partitions are being assigned), dead (being deleted).
+            STATES: stable, empty (no members), dead (being deleted). During a rebalance: assigning \
+            and reconciling, or, for classic groups, preparing-rebalance and completing-rebalance.
             """))
 
     @Option(
@@ -45,8 +46,8 @@ struct GroupListCommand: Verb {
         if groups.isEmpty, output.format == .table {
             session.console.say(
                 state.isEmpty
-                    ? "there are no groups; a consumer with a group.id makes one"
-                    : "there are no groups in this state")
+                    ? "no groups; a group is created when its first consumer joins"
+                    : "no groups in this state")
         }
         let listing = Listing(groups.map { GroupRows.fields(of: $0) })
         try await session.output.write(listing.text(as: output.format))
@@ -56,14 +57,13 @@ struct GroupListCommand: Verb {
 /// `cordwood group delete`.
 struct GroupDeleteCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a group, or its committed offsets of a topic.",
+        commandName: "delete", abstract: "Delete a group, or its committed offsets for a topic.",
         usage: "cordwood group delete GROUP [--topic TOPIC] [--yes]",
         discussion: examples(
             "cordwood group delete billing", "cordwood group delete billing --topic orders --yes",
             """
-            A group must have no members to be deleted, and no members that read the topic for its \
-            offsets of that topic to be deleted. Records are not touched; a member that reads the \
-            topic later begins where its auto.offset.reset says.
+            The group must have no members; with --topic, none that subscribe to the topic. No \
+            records are deleted. Later members start at their auto.offset.reset position.
             """))
 
     @Argument(help: "The group to delete.")
@@ -74,7 +74,7 @@ struct GroupDeleteCommand: Verb {
         help: "Delete only the offsets of this topic, and not the group; may be repeated.")
     var topic: [String] = []
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Skip the confirmation prompt.")
     var yes = false
 
     @OptionGroup var connection: ClientOptions
@@ -106,9 +106,9 @@ struct GroupDeleteCommand: Verb {
         let count = description.offsets.count {
             $0.committedOffset != nil && topic.contains($0.topic)
         }
-        guard count > 0 else { return "\(group) has committed no offset of \(names)" }
+        guard count > 0 else { return "\(group) has no committed offsets for \(names)" }
         let offsets = HumanText.noun(count, "committed offset")
-        try await confirm("This deletes \(offsets) of \(group) of \(names).", session)
+        try await confirm("This deletes \(offsets) of \(group) for \(names).", session)
         let deleted = try await client.deleteOffsets(
             of: group, topics: topic.map { TopicPartitions($0) })
         return "deleted \(HumanText.noun(deleted.count, "committed offset")) of \(group)"
@@ -125,7 +125,7 @@ struct GroupDeleteCommand: Verb {
 /// The state of a group as typed: `stable`, `PreparingRebalance`, `preparing-rebalance`.
 enum GroupStateText {
     private static let states: [ConsumerGroup.State] = [
-        .stable, .empty, .preparingRebalance, .completingRebalance, .dead,
+        .stable, .empty, .assigning, .reconciling, .preparingRebalance, .completingRebalance, .dead,
     ]
 
     /// Parses the value of an option.
@@ -133,8 +133,8 @@ enum GroupStateText {
         let word = text.lowercased().filter { $0 != "-" && $0 != "_" }
         guard let state = states.first(where: { $0.rawValue.lowercased() == word }) else {
             throw ValidationError(
-                "groups are stable, empty, preparing-rebalance, completing-rebalance or dead,"
-                    + " not '\(text)'")
+                "unknown state '\(text)'; expected stable, empty, assigning, reconciling,"
+                    + " preparing-rebalance, completing-rebalance or dead")
         }
         return state
     }

@@ -8,13 +8,14 @@ internal import Faults
 /// `cordwood group describe`.
 struct GroupDescribeCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "describe", abstract: "Show a group, its members and how far it has come.",
+        commandName: "describe", abstract: "Show a group's members, assignments and offsets.",
         usage: "cordwood group describe GROUP [options]",
         discussion: examples(
             "cordwood group describe billing", "cordwood group describe billing -o json",
             """
-            LAG-SECONDS is the time since the first record arrived that was not consumed yet; \
-            a dash stands where nothing was committed or it cannot be told.
+            TARGET-ASSIGNMENT lists the partitions that a member will own after the rebalance. \
+            LAG-SECONDS is the age of the oldest unconsumed record. A dash means that no offset is \
+            committed or the lag is unknown.
             """))
 
     @Argument(help: "The group.")
@@ -39,6 +40,9 @@ struct GroupDescribeCommand: Verb {
                     .init("generation", .number(description.generation)),
                     .init("members", .array(members.objects)),
                     .init("offsets", .array(offsets.objects)),
+                    .init(
+                        "assignment_epoch",
+                        description.assignmentEpoch.map { JSON.number($0) } ?? .null),
                 ])
             return try await session.output.write(object.text + "\n")
         }
@@ -52,9 +56,12 @@ struct GroupDescribeCommand: Verb {
         let group = description.group
         var parts = [group.state.rawValue, HumanText.noun(group.memberCount, "member")]
         if !description.assignor.isEmpty { parts.append("assignor \(description.assignor)") }
-        parts += [
-            "generation \(description.generation)", "coordinator \(group.coordinator.nodeID)",
-        ]
+        if let epoch = description.assignmentEpoch {
+            parts += ["group epoch \(description.generation)", "assignment epoch \(epoch)"]
+        } else {
+            parts.append("generation \(description.generation)")
+        }
+        parts += ["coordinator \(group.coordinator.nodeID)", "type \(group.type)"]
         return Listing.printable("\(group.name)  \(parts.joined(separator: ", "))")
     }
 }
@@ -62,25 +69,24 @@ struct GroupDescribeCommand: Verb {
 /// `cordwood group lag`.
 struct GroupLagCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "lag", abstract: "Show how far groups are behind, in records and in seconds.",
+        commandName: "lag", abstract: "Show consumer lag in records and seconds.",
         usage: "cordwood group lag GROUP | --all [options]",
         discussion: examples(
             "cordwood group lag billing --watch 2s", "cordwood group lag --all -o jsonl",
             """
-            Records are those that are there to be consumed; records that retention removed do not \
-            count, and markers and aborted records behind the first one do. Seconds are the time \
-            since the first record arrived. A dash stands where nothing was committed or it \
-            cannot be told.
+            Lag in records excludes those deleted by retention, and includes transaction markers \
+            and aborted records after the first unconsumed record. Lag in seconds is the time since \
+            that record arrived. A dash means that no offset is committed or the lag is unknown.
             """))
 
     @Argument(help: "The group.")
     var group: String?
 
-    @Flag(help: "All groups, a line for each.")
+    @Flag(help: "Show all groups, one per line.")
     var all = false
 
     @Option(
-        help: ArgumentHelp("Show it again so often, until Ctrl-C.", valueName: "duration"),
+        help: ArgumentHelp("Refresh at this interval until Ctrl-C.", valueName: "duration"),
         transform: DurationText.duration)
     var watch: Duration?
 
@@ -90,12 +96,12 @@ struct GroupLagCommand: Verb {
     func check() throws(Fault) {
         if group != nil, all {
             throw Fault(
-                .invalidUsage, "--all shows every group, and one is named too",
-                hint: "Leave one of them out.")
+                .invalidUsage, "--all cannot be combined with a group name",
+                hint: "Remove one of them.")
         }
         if group == nil, !all {
             throw Fault(
-                .invalidUsage, "no group is named",
+                .invalidUsage, "a group name or --all is required",
                 hint: "cordwood group lag GROUP, or cordwood group lag --all")
         }
     }
@@ -132,7 +138,7 @@ struct GroupLagCommand: Verb {
             return try await session.output.write(text)
         }
         guard group != nil, let lag = lags.first, let description = descriptions.first else {
-            if lags.isEmpty { session.console.say("there are no groups") }
+            if lags.isEmpty { session.console.say("no groups") }
             return try await session.output.write(Listing(lags.map(\.fields)).table())
         }
         let offsets = Listing(description.offsets.map { GroupRows.fields(of: $0) })

@@ -8,14 +8,14 @@ internal import Faults
 struct GroupResetCommand: Verb {
     static let configuration = CommandConfiguration(
         commandName: "reset", abstract: "Reset a consumer group's offsets.",
-        usage: "cordwood group reset GROUP --to PLACE | --shift NUMBER [options]",
+        usage: "cordwood group reset GROUP --to POSITION | --shift NUMBER [options]",
         discussion: examples(
             "cordwood group reset billing --topic orders --to @-1h --dry-run",
             "cordwood group reset billing --topic orders -p 0 --shift -100 --yes",
             """
-            The group must have no members. PLACE is written as in `cordwood consume --from`; an \
-            offset that a partition does not have becomes the nearer end of it. A group that does \
-            not exist yet is made if a topic is named.
+            The group must have no members. POSITION is as in `cordwood consume --from`; an offset \
+            out of range is clamped to the partition's start or end. With --topic, a missing group \
+            is created.
             """))
 
     @Argument(help: "The group.")
@@ -25,29 +25,29 @@ struct GroupResetCommand: Verb {
         parsing: .unconditional,
         help: ArgumentHelp(
             "start, end, -10 (the last ten), an offset, @2026-01-31T10:00Z or @-15m.",
-            valueName: "place"),
+            valueName: "position"),
         transform: StartText.option)
     var to: StartText?
 
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "So many records on from where the group is, or back: 1, -100.", valueName: "number"))
+            "Shift the committed offsets by this number, such as 1 or -100.", valueName: "number"))
     var shift: Int?
 
     @Option(
         name: [.short, .long],
-        help: "The topic; may be repeated. (default: all that the group has committed offsets of)")
+        help: "The topic; may be repeated. (default: all with committed offsets)")
     var topic: [String] = []
 
     @Option(
         name: [.short, .long], help: "The partition of the topic; may be repeated. (default: all)")
     var partition: [Int] = []
 
-    @Flag(help: "Show what would be done, and do nothing.")
+    @Flag(help: "Show the new offsets without committing them.")
     var dryRun = false
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Skip the confirmation prompt.")
     var yes = false
 
     @OptionGroup var output: OutputOptions
@@ -58,14 +58,14 @@ struct GroupResetCommand: Verb {
             throw Fault(
                 .invalidUsage,
                 to == nil
-                    ? "it is not said where \(group) is to go on"
-                    : "--to and --shift both say where \(group) is to go on",
-                hint: "Give --to start, --to end, --to @-15m, or --shift -100.")
+                    ? "--to or --shift is required"
+                    : "--to cannot be combined with --shift",
+                hint: "Use --to start, --to end, --to @-15m, or --shift -100.")
         }
         if !partition.isEmpty, topic.count != 1 {
             throw Fault(
-                .invalidUsage, "a partition is one of a topic, and \(topic.count) are named",
-                hint: "Give --topic once with --partition.")
+                .invalidUsage, "--partition requires exactly one topic, not \(topic.count)",
+                hint: "Use --topic once with --partition.")
         }
     }
 
@@ -81,17 +81,18 @@ struct GroupResetCommand: Verb {
             if !yes {
                 let count = HumanText.noun(planned.count, "partition")
                 try await Confirmation.ask(
-                    "This moves \(group) to other offsets in \(count).", name: group,
-                    repeated: "the same command with --yes, or with --dry-run to see", session)
+                    "This resets the offsets of \(group) in \(count).", name: group,
+                    repeated: "the same command with --yes, or with --dry-run for a preview",
+                    session)
             }
             return try await client.resetOffsets(of: group, topics: topics, to: target)
         }
         try await session.output.write(
             Listing(resets.map { GroupRows.fields(of: $0) }).text(as: output.format))
         if resets.isEmpty {
-            session.console.say("\(group) has committed no offsets; name a topic with --topic")
+            session.console.say("\(group) has no committed offsets; specify a topic with --topic")
         } else if dryRun {
-            session.console.say("nothing was changed")
+            session.console.say("dry run: nothing was changed")
         }
     }
 

@@ -12,31 +12,45 @@ enum GroupRows {
             .text("protocol_type", group.protocolType.isEmpty ? nil : group.protocolType),
             .text("coordinator", group.coordinator.nodeID),
             .hidden("coordinator_address", .string(group.coordinator.address)),
+            .text("type", group.type),
         ]
     }
 
     static func fields(of member: GroupMember) -> [Listing.Field] {
+        var details: [Listing.Field] = [
+            partitions("target_assignment", member.targetAssignment),
+            number("epoch", member.epoch.map(Int64.init)), .text("type", member.type),
+        ]
+        // The table of a classic group does not need these columns.
+        if member.epoch == nil { details = details.map { .hidden($0.name, $0.json) } }
+        return [
+            .text("member", member.id), .text("instance", member.instanceID),
+            .text("client", member.clientID), .text("host", member.clientHost),
+            partitions("assignment", member.assignment),
+        ] + details
+    }
+
+    /// Sorted partitions by topic, such as `a:0,2 b:1`; a dash for none.
+    static func text(of partitions: [GroupPartition]) -> String {
         var topics: [(name: String, numbers: [String])] = []
-        for place in member.assignment {
+        for place in partitions {
             if topics.last?.name != place.topic { topics.append((place.topic, [])) }
             topics[topics.count - 1].numbers.append("\(place.partition)")
         }
-        let assignment = member.assignment.map { place in
+        if topics.isEmpty { return "-" }
+        return topics.map { "\($0.name):\($0.numbers.joined(separator: ","))" }
+            .joined(separator: " ")
+    }
+
+    private static func partitions(_ name: String, _ list: [GroupPartition]?) -> Listing.Field {
+        let objects = list?.map { place in
             JSON.object([
                 .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
             ])
         }
-        return [
-            .text("member", member.id), .text("instance", member.instanceID),
-            .text("client", member.clientID), .text("host", member.clientHost),
-            Listing.Field(
-                name: "assignment", json: .array(assignment),
-                text: topics.isEmpty
-                    ? "-"
-                    : topics.map { "\($0.name):\($0.numbers.joined(separator: ","))" }
-                        .joined(separator: " "),
-                isNumber: false),
-        ]
+        return Listing.Field(
+            name: name, json: objects.map(JSON.array) ?? .null, text: text(of: list ?? []),
+            isNumber: false)
     }
 
     static func fields(of offset: GroupOffset) -> [Listing.Field] {
@@ -123,7 +137,7 @@ struct GroupLag: Equatable {
         // Without records left to consume, the group is not behind.
         if let time, records > 0 { text += ", the oldest \(HumanText.duration(time)) old" }
         if unknownCount > 0 {
-            text += "; not known of \(HumanText.noun(unknownCount, "partition"))"
+            text += "; lag unknown for \(HumanText.noun(unknownCount, "partition"))"
         }
         return text
     }

@@ -41,7 +41,7 @@ struct GroupRowsTests {
         #expect(total.records == 1)
         #expect(total.time == nil)
         #expect(total.unknownCount == 1)
-        #expect(total.text == "total: 1 record; not known of 1 partition")
+        #expect(total.text == "total: 1 record; lag unknown for 1 partition")
         let table = Listing([GroupRows.fields(of: offset(1, committed: nil, lag: nil, time: nil))])
             .table()
         #expect(

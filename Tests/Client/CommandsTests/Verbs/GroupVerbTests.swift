@@ -31,7 +31,7 @@ struct GroupVerbTests {
         try await withCordwood(topics: ["orders"]) { server in
             let none = await run(server, "list")
             #expect(none.status == .success)
-            #expect(none.captured.console.contains("there are no groups"))
+            #expect(none.captured.console.contains("no groups"))
             try await server.client.resetOffsets(
                 of: "billing", topics: ["orders"], to: .position(.start))
             let table = await run(server, "list").captured.output
@@ -150,7 +150,7 @@ struct GroupVerbTests {
                 server, "reset", "billing", "-t", "orders", "--to", "start", typing: "billing\n")
             #expect(typed.status == .success, "\(typed.captured.console)")
             #expect(
-                typed.captured.console.contains("moves billing to other offsets in 2 partitions"))
+                typed.captured.console.contains("resets the offsets of billing in 2 partitions"))
 
             for value in ["1", "2", "3"] {
                 try await server.client.produce("orders", key: "k", value: value)
@@ -227,7 +227,7 @@ struct GroupVerbTests {
             #expect(left.map(\.topic) == ["logs"])
             let again = await run(server, "delete", "billing", "--topic", "orders", "--yes")
             #expect(again.status == .success)
-            #expect(again.captured.console.contains("has committed no offset of orders"))
+            #expect(again.captured.console.contains("has no committed offsets for orders"))
         }
     }
 }
