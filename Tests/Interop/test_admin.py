@@ -77,7 +77,45 @@ def test_every_path_of_the_description_answers(server):
         if path == "/access/check":
             filled += "?principal=a&operation=READ&resource_type=TOPIC&name=b"
         status, _, answer = call(server, "/api/v1" + filled)
-        assert status == (404 if "{group}" in path or "{id}" in path else 200), (path, answer)
+        assert status == (404 if path.endswith(("{group}", "{id}")) else 200), (path, answer)
+
+
+def test_every_change_requires_the_header_against_cross_site_requests(server):
+    _, _, document = call(server, "/api/v1/openapi.json")
+    for path, methods in document["paths"].items():
+        for method in methods.keys() - {"get"}:
+            filled = "/api/v1" + path.replace("{", "").replace("}", "")
+            status, _, _ = call(server, filled, method.upper(), {"Content-Type": "application/json"}, "{}")
+            assert status == 403, (method, path)
+
+
+def test_removing_rules_requires_a_filter(server):
+    rule = {"effect": "ALLOW", "principal": "a", "operation": "READ", "resource_type": "TOPIC", "name": "b"}
+    assert call(server, "/api/v1/access/rules", "POST", CHANGE, json.dumps({"rules": [rule]}))[0] == 200
+    for body in (None, "{}"):
+        assert call(server, "/api/v1/access/rules/remove", "POST", CHANGE, body)[0] == 400
+    _, _, removed = call(server, "/api/v1/access/rules/remove", "POST", CHANGE, '{"filter": {}}')
+    assert [each["name"] for each in removed["rules"]] == ["b"]
+
+
+def test_the_topic_list_has_statistics_on_request(server):
+    def listed(query):
+        return next(topic for topic in call(server, f"/api/v1/topics{query}")[2]["topics"]
+                    if topic["name"] == "counted")
+
+    def produce(partition, *values):
+        return call(server, "/api/v1/records", "POST", CHANGE, json.dumps({
+            "partition": {"topic": "counted", "partition": partition},
+            "records": [{"value": value} for value in values]}))[0]
+
+    call(server, "/api/v1/topics", "POST", CHANGE, '{"name": "counted", "partition_count": 2}')
+    assert [produce(0, "YQ=="), produce(1, "Yg==", "Yw==")] == [200, 200]
+    assert [produce(0), produce(-1, ""), produce(0, "!"), produce(2, "")] == [400, 400, 400, 404]
+    size = sum(each["size_bytes"] for each in call(server, "/api/v1/topics/counted")[2]["partitions"])
+    assert "statistics" not in listed("")
+    assert listed("?statistics=true")["statistics"] == {
+        "records": 3, "size_bytes": size, "replicas": 1, "under_replicated_partitions": 0,
+        "unreachable_partitions": 0}
 
 
 def test_errors_say_what_helps(server):
@@ -199,6 +237,7 @@ def test_people_come_with_a_password_or_a_certificate(binary, make_server, tmp_p
     assert status == 401 and headers["WWW-Authenticate"].startswith("Basic")
     assert call(server, "/api/v1/servers", context=context("viewer"))[0] == 200
     assert call(server, "/api/v1/servers", context=context("nobody"))[0] == 403
+    assert call(server, "/metrics", context=context("nobody"))[0] == 403
     _, _, who = call(server, "/api/v1/whoami", context=context("viewer"))
     assert who == {"principal": "viewer", "proof": "certificate", "mode": "enforce"}
 

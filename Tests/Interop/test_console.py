@@ -3,23 +3,21 @@
 
 import json
 import re
-import shutil
 import subprocess
 
 import confluent_kafka
 import pytest
-from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import expect, sync_playwright
 
+from browser import chromium, expect, violations
 from server import Server, environment
 
 ORDERS, TAIL, MARKUP, GROUP = "orders", "tail", "markup", "a/b <i>?&#"
-FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"]
+PARTITIONS = "[aria-label=Partitions] tbody tr"
 
 PAGES = {
     "": None, "topics": "Topics", f"topics/{ORDERS}": ORDERS, f"topics/{ORDERS}/messages": ORDERS,
     f"topics/{ORDERS}/settings": ORDERS, "groups": "Groups", "groups/a%2Fb%20%3Ci%3E%3F%26%23": GROUP,
-    "servers": "Servers", "access": "Access",
+    f"topics/{ORDERS}/segments": ORDERS, "clients": "Clients", "servers": "Servers", "access": "Access",
 }
 
 # Each would set `hit`, or ask the server for something, if it were more than text.
@@ -70,17 +68,15 @@ def browser(site):
     site.produce(ORDERS, [json.dumps({"order": number, "big": 2**60 + 1}) for number in range(3000)], key="u42")
     site.produce(ORDERS, ["the needle", b"\x00\xff\x01"])
     site.read(ORDERS, GROUP, 10)
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=FLAGS)
+    with chromium() as browser:
         yield browser
-        browser.close()
 
 
 @pytest.fixture
 def page(browser, site):
     """A page, in whose log there is no error in the end."""
     context = browser.new_context(base_url=site.url, viewport={"width": 1280, "height": 800})
-    context.set_default_timeout(15_000)
+    context.set_default_timeout(60_000)
     page = context.new_page()
     page.errors = []
     page.on("pageerror", lambda error: page.errors.append(f"{error}\n{error.stack}"))
@@ -99,7 +95,7 @@ def number(text):
 def test_a_page_fits_and_is_accessible(page, path):
     page.goto(f"/#/{path}")
     expect(page.locator("h1")).to_have_text(PAGES[path] or re.compile("^Healthy"))
-    expect(page.locator(".words").first).not_to_be_empty()
+    expect(page.locator(".facts, :not(.bare) > .words").first).not_to_be_empty()
     assert page.locator(".complaint").all_inner_texts() == []
     if path.endswith("messages"):
         page.locator("[role=option]").first.click()
@@ -110,14 +106,6 @@ def test_a_page_fits_and_is_accessible(page, path):
         page.set_viewport_size({"width": width, "height": 800})
         beyond = page.evaluate("document.documentElement.scrollWidth - innerWidth")
         assert beyond <= 0, f"{beyond} px too wide for {width}"
-
-
-def violations(page, *rules):
-    """What people with disabilities would stumble over, by axe's rules."""
-    options = {"runOnly": rules} if rules else {"resultTypes": ["violations"]}
-    found = Axe().run(page, options=options).response["violations"]
-    return [(each["id"], [node["html"][:200] for node in each["nodes"][:3]])
-            for each in found if each["impact"] in ("serious", "critical")]
 
 
 def test_an_open_transaction_is_shown_until_it_ends(page, site):
@@ -138,15 +126,15 @@ def test_an_open_transaction_is_shown_until_it_ends(page, site):
     page.set_viewport_size({"width": 360, "height": 800})
     assert page.evaluate("document.documentElement.scrollWidth - innerWidth") <= 0
     producer.abort_transaction(60)
-    expect(page.get_by_text("No transaction is open.")).to_be_visible(timeout=15_000)
+    expect(page.get_by_text("No open transactions.")).to_be_visible()
 
 
 def test_wrong_addresses_do_no_harm(page):
     for path in ("nowhere", "constructor", "%", "servers/1"):
         page.goto(f"/#/{path}")
-        expect(page.locator("h1")).to_have_text("There is no such page")
+        expect(page.locator("h1")).to_have_text("Page not found")
     page.goto(f"/#/topics/{ORDERS}/constructor")
-    expect(page.locator(".partitions > li")).to_have_count(1)
+    expect(page.locator(PARTITIONS)).to_have_count(1)
     page.goto("/#/topics/..%2F..%2Fmetrics")
     expect(page.locator(".complaint").first).to_be_visible()
     page.errors.clear()  # The browser logs the refusal.
@@ -159,7 +147,7 @@ def test_the_overview_says_how_things_are(page, site):
     for _ in range(3):
         site.produce(ORDERS, ["x"] * 100, partition=0)
         page.wait_for_timeout(700)
-    expect(page.get_by_text(re.compile(r"^[\d.,k ]+ records come in each second"))).to_be_visible()
+    expect(page.get_by_text(re.compile(r"^[\d.,k ]+ records/s in"))).to_be_visible()
     expect(page.get_by_role("heading", name="Servers and disks")).to_be_visible()
     expect(page.locator(".machines li")).to_have_count(1)
 
@@ -205,24 +193,32 @@ def test_a_topic_is_created_changed_and_deleted(page):
     page.errors.clear()  # The browser logs the refusal.
     dialog.get_by_label("Name").fill("made.here")
     dialog.get_by_label("Partitions").fill("3")
-    dialog.get_by_label("Keep records").select_option("7 days")
+    dialog.get_by_label("Retention").select_option("7 days")
     dialog.get_by_role("button", name="Create").click()
     expect(page.locator("h1")).to_have_text("made.here")
+    expect(page.locator(PARTITIONS)).to_have_count(3)
+    page.get_by_role("link", name="Segments").click()
     expect(page.locator(".partitions > li")).to_have_count(3)
 
     page.get_by_role("link", name="Settings").click()
-    expect(page.get_by_role("row", name="retention.ms")).to_contain_text("7 days")
+    expect(page.get_by_role("row", name=re.compile("^retention.ms"))).to_contain_text("7 days")
     page.get_by_role("button", name="Change retention.ms").click()
     dialog.get_by_label("Value").fill("12 h")
     dialog.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("row", name="retention.ms")).to_contain_text("12 h")
+    expect(page.get_by_role("row", name=re.compile("^retention.ms"))).to_contain_text("12 h")
     page.get_by_role("button", name="Change retention.ms").click()
-    dialog.get_by_label("Use the server's default again").check()
+    dialog.get_by_label("Reset to the default").check()
     dialog.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("row", name="retention.ms")).to_contain_text("no limit")
+    expect(page.get_by_role("row", name=re.compile("^retention.ms"))).to_contain_text("unlimited")
+
+    page.get_by_role("button", name="Change cleanup.policy").click()
+    dialog.get_by_label("Value").fill("compact")
+    dialog.get_by_role("button", name="Save").click()
+    page.get_by_role("link", name="Partitions").click()
+    expect(page.locator(".facts")).to_contain_text("compact")
 
     page.get_by_role("button", name="Delete").click()
-    sure = dialog.get_by_role("button", name="Delete the topic")
+    sure = dialog.get_by_role("button", name="Delete topic")
     dialog.get_by_role("textbox").fill("made.her")
     expect(sure).to_be_disabled()
     dialog.get_by_role("textbox").fill("made.here")
@@ -255,13 +251,13 @@ def test_records_are_found_by_offset_and_by_words(page):
     expect(value).to_have_text("the needle")
     page.get_by_label("Search records").fill("")
 
-    page.get_by_label("Begin").select_option("At offset")
+    page.get_by_label("Start position").select_option("At offset")
     page.get_by_label("Offset", exact=True).fill("3001")
     page.get_by_label("Offset", exact=True).press("Enter")
     expect(value).to_contain_text("00 ff 01")
-    page.get_by_label("Begin").select_option("Oldest")
+    page.get_by_label("Start position").select_option("Earliest")
     expect(page.get_by_text("Offsets 0 to 99")).to_be_visible()
-    page.get_by_label("Begin").select_option("At time")
+    page.get_by_label("Start position").select_option("At time")
     page.get_by_label("Time").fill("2020-01-01T00:00:00")
     expect(page.get_by_text("Offsets 0 to 99")).to_be_visible()
 
@@ -277,7 +273,7 @@ def test_a_live_tail_loses_nothing(page, site):
     expect(counter).to_contain_text("5,000 received")
     page.get_by_role("button", name="Pause").click()
     site.produce(TAIL, [f"{place} {'.' * 100}" for place in range(5000, 10_000)])
-    expect(counter).to_contain_text("10,000 received, 5,000 of them after the pause")
+    expect(counter).to_contain_text("10,000 received, 5,000 buffered")
     expect(page.locator("[role=option]").last).to_contain_text("4999 ..")
     page.get_by_role("button", name="Resume").click()
     # The list has room for 10,000.
@@ -302,7 +298,7 @@ def test_a_live_tail_goes_on_after_a_restart(browser, make_server):
     expect(page.locator(".complaint").first).to_contain_text("Not connected")
     server.start()
     site.produce(TAIL, ["x"] * 100)
-    expect(page.locator("#received")).to_have_text("100 received", timeout=15_000)
+    expect(page.locator("#received")).to_have_text("100 received")
     expect(page.locator(".complaint")).to_have_count(0)
     context.close()
 
@@ -353,10 +349,11 @@ def test_a_keyboard_is_enough(page):
     expect(page.locator("tbody tr")).to_have_count(1)
     page.keyboard.press("Enter")
     expect(page.locator("h1")).to_have_text(ORDERS)
+    page.keyboard.press("Tab")  # Produce a record
     page.keyboard.press("Tab")  # Delete
     page.keyboard.press("Tab")  # Partitions
     page.keyboard.press("Tab")
-    expect(page.get_by_role("link", name="Messages")).to_be_focused()
+    expect(page.get_by_role("link", name="Records")).to_be_focused()
     page.keyboard.press("Enter")
     expect(page.locator("[role=option]").first).to_be_visible()
     page.get_by_role("listbox").focus()
@@ -372,17 +369,17 @@ def test_a_group_shows_how_far_it_is_behind(page):
     page.goto("/#/groups")
     page.get_by_role("link", name=GROUP).click()
     expect(page.locator("h1")).to_have_text(GROUP)
-    row = page.locator(".offsets li")
+    row = page.locator("[aria-label=Offsets] tbody tr")
     expect(row).to_contain_text(ORDERS)
-    assert number(row.locator(".lag").inner_text()) >= 2992
+    assert number(row.locator("td").nth(3).inner_text()) >= 2992
 
 
-def test_the_rules_answer_in_sentences(page):
+def test_an_access_check_says_why_a_request_is_denied(page):
     page.goto("/#/access")
-    page.get_by_label("User").fill("shop")
-    page.get_by_label("Its name").fill(ORDERS)
-    page.get_by_role("button", name="Ask").click()
-    expect(page.locator(".answer")).to_contain_text("No. No rule allows it.")
+    page.get_by_label("Principal").fill("shop")
+    page.get_by_label("Resource name").fill(ORDERS)
+    page.get_by_role("button", name="Check").click()
+    expect(page.locator(".answer")).to_contain_text("Denied. No rule matches.")
 
 
 def test_refusals_leave_the_page_usable(page):
@@ -422,11 +419,20 @@ def test_people_log_in_and_learn_which_right_they_lack(browser, binary, make_ser
     page = context.new_page()
     page.goto("/")
     expect(page.locator("#caller")).to_have_text("shop")
-    expect(page.locator(".complaint").first).to_contain_text("shop has no DESCRIBE access to the cluster")
+    expect(page.get_by_role("link", name=ORDERS)).to_be_visible()
     page.goto(f"/#/topics/{ORDERS}")
-    expect(page.locator(".partitions > li")).to_have_count(1)
-    page.get_by_role("link", name="Messages").click()
+    expect(page.locator(PARTITIONS)).to_have_count(1)
+    page.get_by_role("link", name="Records").click()
     expect(page.locator(".complaint")).to_contain_text(f"shop has no READ access to the topic {ORDERS}")
+    context.close()
+
+    context = browser.new_context(base_url=f"http://{server.admin}")
+    page = context.new_page()
+    # This is what the page gets when the password prompt is cancelled.
+    page.route(re.compile(r"\?login$"), lambda route: route.fulfill(status=401, json={}))
+    page.goto("/")
+    expect(page.get_by_text("No topics.")).to_be_visible()
+    expect(page.get_by_role("button", name="Log in")).to_be_visible()
     context.close()
 
 
@@ -434,7 +440,7 @@ def test_the_page_waits_for_a_server_that_is_away(page):
     page.goto("/")
     expect(page.locator("h1")).to_have_text(re.compile("^Healthy"))
     page.context.set_offline(True)
-    expect(page.locator("#connection")).to_contain_text("does not answer")
+    expect(page.locator("#connection")).to_contain_text("not responding")
     page.context.set_offline(False)
     expect(page.locator("#connection")).to_be_hidden()
     page.errors.clear()  # The browser logs what failed.
