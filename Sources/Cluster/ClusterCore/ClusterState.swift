@@ -170,7 +170,7 @@ extension ClusterState {
         guard revision == 0 || revision == state.revision else {
             throw Fault(
                 .invalidArgument,
-                "the snapshot is of revision \(state.revision), and the state has \(revision)")
+                "the snapshot is at revision \(state.revision), but the state is at \(revision)")
         }
         self = state
     }

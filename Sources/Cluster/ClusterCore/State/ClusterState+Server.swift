@@ -67,7 +67,7 @@ extension ClusterState {
                 .memberNotFound,
                 "several servers have the name \(TopicName.quoted(text)): "
                     + found.map { "\($0.number)" }.joined(separator: ", "),
-                hint: "Give the server's number.")
+                hint: "Specify the server by its number.")
         }
         return server
     }

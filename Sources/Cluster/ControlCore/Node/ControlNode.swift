@@ -187,7 +187,9 @@ package final class ControlNode {
         do throws(Fault) {
             if let stopFault { throw stopFault }
             guard open.count <= Self.requestsMax else {
-                throw Fault(.overloaded, "\(Self.requestsMax) administrative requests are waiting")
+                throw Fault(
+                    .overloaded,
+                    "too many pending administrative requests: the limit is \(Self.requestsMax)")
             }
             try operation(self, finish)
         } catch {

@@ -30,13 +30,13 @@ extension KafkaDecodingError: CustomStringConvertible {
 
     private var text: String {
         switch reason {
-        case .cutShort: "it is cut short"
-        case .badLength(let length): "a length of \(length)"
-        case .unexpectedNull: "nothing where something has to be"
-        case .badVarint: "a number that is too long"
-        case .badText: "a text that is not UTF-8"
-        case .badTag: "a tagged field that does not fit its length or order"
-        case .tooManyElements: "more elements than a request of its size may have"
+        case .cutShort: "it is truncated"
+        case .badLength(let length): "invalid length \(length)"
+        case .unexpectedNull: "null in a non-nullable field"
+        case .badVarint: "varint too long"
+        case .badText: "invalid UTF-8 string"
+        case .badTag: "tagged field with an invalid length or order"
+        case .tooManyElements: "too many elements for the request size"
         }
     }
 }

@@ -64,7 +64,9 @@ extension RequestHandlers {
         }
         guard let replicas = asked.replicas else {
             guard placement?.isSettled == false else {
-                throw Refusal(.noReassignmentInProgress, "\(topic)-\(number) does not move")
+                throw Refusal(
+                    .noReassignmentInProgress,
+                    "no reassignment is in progress for \(topic)-\(number)")
             }
             return try await Refusal.ofAssignment { () throws(Fault) in
                 try await broker.clusterAdmin.cancelMove(of: topic, number)
@@ -74,7 +76,10 @@ extension RequestHandlers {
         if !mayResize, let count = placement?.wanted.servers.count, count != servers.count {
             throw Refusal(
                 .invalidReplicationFactor,
-                "\(topic)-\(number) has \(count) replicas, and the request allows no other number")
+                """
+                \(topic)-\(number) has \(count) replicas, and the request does not allow changing \
+                the replication factor
+                """)
         }
         try await Refusal.ofAssignment { () throws(Fault) in
             try await broker.clusterAdmin.movePartition(

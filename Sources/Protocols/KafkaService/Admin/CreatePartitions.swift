@@ -51,7 +51,7 @@ extension RequestHandlers {
         }
         guard !validateOnly else { return }
         logger.info(
-            "gave a topic more partitions",
+            "added partitions to a topic",
             metadata: ["topic": "\(asked.name)", "partitions": "\(count)"])
     }
 }

@@ -100,10 +100,10 @@ extension RequestHandlers {
             throw Refusal(
                 .invalidReplicationFactor,
                 most == 1
-                    ? "this is one server, so the replication factor is 1 or -1, "
-                        + "not \(asked.replicationFactor)"
-                    : "the replication factor is 1 to \(most), or -1 for the cluster's choice, "
-                        + "not \(asked.replicationFactor)")
+                    ? "the replication factor must be 1 or -1 with a single server, not "
+                        + "\(asked.replicationFactor)"
+                    : "the replication factor must be 1 to \(most), or -1 for the default, not "
+                        + "\(asked.replicationFactor)")
         }
         return asked.numPartitions == -1 ? nil : Int(asked.numPartitions)
     }
@@ -121,13 +121,14 @@ extension RequestHandlers {
         guard asked.numPartitions == -1, asked.replicationFactor == -1 else {
             throw Refusal(
                 .invalidRequest,
-                "a request assigns replicas, or says how many partitions and replicas there are "
-                    + "to be, but not both")
+                "specify either replica assignments, or a partition count and replication "
+                    + "factor, but not both")
         }
         let rows = asked.assignments.sorted { $0.partitionIndex < $1.partitionIndex }
         guard zip(rows, 0...).allSatisfy({ Int($0.partitionIndex) == $1 }) else {
             throw Refusal(
-                .invalidReplicaAssignment, "partitions are numbered from 0, each once")
+                .invalidReplicaAssignment,
+                "partitions must be numbered consecutively from 0, without duplicates")
         }
         return try rows.map { row throws(Refusal) in try row.brokerIds.servers() }
     }

@@ -42,7 +42,7 @@ extension RequestHandlers {
         in scope: RequestScope
     ) async throws(Refusal) -> Int64 {
         guard asked.offset >= -1 else {
-            throw Refusal(.offsetOutOfRange, "\(asked.offset) is no offset")
+            throw Refusal(.offsetOutOfRange, "invalid offset \(asked.offset)")
         }
         let change = AuditChange.deleteRecords(
             partition: asked.partitionIndex, before: asked.offset)

@@ -54,7 +54,7 @@ extension RequestHandlers {
         _ asked: DeleteTopicsRequest.DeleteTopicState, in scope: RequestScope
     ) async throws(Refusal) -> TopicDescription {
         guard (asked.name == nil) != (asked.topicId == .zero) else {
-            throw Refusal(.invalidRequest, "a topic is named by its name or by its id")
+            throw Refusal(.invalidRequest, "specify either a topic name or a topic id")
         }
         do throws(Fault) {
             let topic =

@@ -16,7 +16,7 @@ extension RequestHandlers {
             response.errorCode =
                 request.endpointType == 2
                 ? .mismatchedEndpointType : .unsupportedEndpointType
-            response.errorMessage = "this listener serves brokers' clients"
+            response.errorMessage = "this listener supports only the broker endpoint type"
             return response
         }
         response.clusterId = settings.clusterID

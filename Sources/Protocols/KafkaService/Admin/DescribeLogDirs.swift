@@ -28,7 +28,7 @@ extension RequestHandlers {
             directory.usableBytes = Int64(clamping: space.free)
         } catch {
             logger.warning(
-                "cannot tell how much room the disk has", metadata: ["error": "\(error)"])
+                "cannot determine free disk space", metadata: ["error": "\(error)"])
         }
         // The protocol has no error for unknown partitions: leave them out.
         for (name, numbers) in Self.wanted(request, of: broker) {

@@ -53,7 +53,8 @@ extension RequestHandlers {
     private static func elect(
         _ topic: String, _ number: Int, _ type: Int8, by broker: Broker
     ) async throws(Refusal) {
-        let notNeeded = Refusal(.electionNotNeeded, "\(topic)-\(number) is led as it should be")
+        let notNeeded = Refusal(
+            .electionNotNeeded, "no leader election is needed for \(topic)-\(number)")
         if type == unclean {
             let leader = try await Refusal.of { () throws(Fault) in
                 _ = try broker.partition(topic, number)
@@ -62,7 +63,7 @@ extension RequestHandlers {
             }
             guard leader == nil else { throw notNeeded }
             throw Refusal(
-                .eligibleLeadersNotAvailable, "a replica that may lack records cannot lead")
+                .eligibleLeadersNotAvailable, "unclean leader election is not supported")
         }
         let hadOther: Bool
         do throws(Fault) {

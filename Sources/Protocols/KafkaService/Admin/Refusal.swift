@@ -53,7 +53,7 @@ struct Refusal: Error, Equatable {
 
     /// The refusal of a row whose name appears more than once in the request.
     static func twice(_ what: String, _ name: String) -> Refusal {
-        Refusal(.invalidRequest, "the \(what) \(name) stands in this request more than once")
+        Refusal(.invalidRequest, "the \(what) \(name) appears in this request more than once")
     }
 }
 
@@ -62,7 +62,7 @@ extension [Int32] {
     func servers() throws(Refusal) -> [UInt32] {
         let servers = compactMap { UInt32(exactly: $0) }
         guard !isEmpty, servers.count == count else {
-            throw Refusal(.invalidReplicaAssignment, "\(self) are no brokers")
+            throw Refusal(.invalidReplicaAssignment, "invalid broker ids \(self)")
         }
         return servers
     }
@@ -89,6 +89,6 @@ struct Patience {
     /// Throws after the deadline.
     func check(at now: ContinuousClock.Instant = .now) throws(Refusal) {
         guard let end, now >= end else { return }
-        throw Refusal(.requestTimedOut, "the time that the request allows was over before this row")
+        throw Refusal(.requestTimedOut, "the request timed out before this entry was processed")
     }
 }

@@ -25,7 +25,7 @@ extension RequestHandlers {
                 name: kind.name, value: acting.value, source: acting.source, kind: .long,
                 isReadOnly: false,
                 documentation: kind == .leader
-                    ? "Bytes a second that the broker sends to replicas that are new or far behind."
+                    ? "The maximum rate, in bytes per second, at which the broker sends to new or lagging replicas."
                     : "No effect.", synonyms: synonyms)
         }
     }
@@ -43,12 +43,12 @@ extension RequestHandlers {
         if let other = Set(set.keys).subtracting(kinds.map(\.name)).min() {
             throw Refusal(
                 .invalidRequest,
-                "\(other) cannot be changed by a request: a broker takes its settings from its "
+                "\(other) cannot be changed dynamically: a broker takes its settings from its "
                     + "configuration file, except for throttles")
         }
         guard let server = name.isEmpty ? Throttle.allServers : UInt32(name),
             name.isEmpty || server != Throttle.allServers
-        else { throw Refusal(.invalidRequest, "there is no broker \(name)") }
+        else { throw Refusal(.invalidRequest, "broker \(name) does not exist") }
         // Other settings have no value that a request could remove.
         var changes: [Throttle] = []
         for kind in kinds where replacesAll || set[kind.name] != nil || reset.contains(kind.name) {
@@ -68,7 +68,7 @@ extension RequestHandlers {
         guard let text else { return nil }
         guard let rate = Quantity.bytes(text) else {
             throw Refusal(
-                .invalidConfig, "\(kind.name) is a number of bytes a second, not '\(text)'")
+                .invalidConfig, "\(kind.name) must be a number of bytes per second, not '\(text)'")
         }
         return UInt64(rate)
     }

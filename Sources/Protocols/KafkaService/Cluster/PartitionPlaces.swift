@@ -79,7 +79,7 @@ extension RequestHandlers {
     ) throws(Fault) -> Partition {
         let partition = try scope.partition(topic, Int(number), for: operation)
         guard role(in: partition) == .leader else {
-            throw Fault(.notLeader, "\(partition.name) has another leader, or none at the moment")
+            throw Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
         }
         return partition
     }

@@ -48,7 +48,7 @@ final class ConnectionRegistry {
         refusalsThisSecond = 0
         if refusalsUnsaid > 0 {
             logger.notice(
-                "more Kafka connections were closed for what they sent",
+                "more Kafka connections were closed because of invalid requests",
                 metadata: ["count": "\(refusalsUnsaid)"])
             refusalsUnsaid = 0
         }

@@ -173,7 +173,9 @@ final class KafkaConnection: ChannelDuplexHandler {
             if let owner = CertificateOwner(of: context.pipeline.syncOperations) {
                 caller = Caller(owner, host: caller.host)
             } else if settings.requiresAuthentication, settings.saslMechanisms.isEmpty {
-                close(because: "authentication required: the certificate has no name, or several")
+                close(
+                    because:
+                        "authentication required: the certificate does not have exactly one name")
             }
         }
         context.fireUserInboundEventTriggered(event)
@@ -204,7 +206,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         if let reason = error.tlsFailure { return close(because: reason) }
         // The peer disconnected or the socket failed; no response can be sent.
         logger.debug(
-            "a Kafka connection broke",
+            "Kafka connection failed",
             metadata: ["client": "\(clientHost)", "error": "\(error)"])
         context.close(promise: nil)
     }
@@ -585,7 +587,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     func sendAway() {
         guard registry.sendsClientsAway, !isDraining else { return }
         logger.debug(
-            "sent a Kafka client to the other servers", metadata: ["client": "\(clientHost)"])
+            "redirected a Kafka client to the other servers", metadata: ["client": "\(clientHost)"])
         drain()
     }
 
@@ -614,9 +616,9 @@ final class KafkaConnection: ChannelDuplexHandler {
         if let frameBegan, underWay.isEmpty, now - frameBegan > patience {
             close(
                 because: """
-                    a request has not come in full after \(now - frameBegan) s: \
-                    \(received.readableBytes) bytes of it are here\
-                    \(waitsForBudget ? ", and there is no room for the rest" : "")
+                    incomplete request after \(now - frameBegan) s: received \
+                    \(received.readableBytes) \
+                    bytes\(waitsForBudget ? ", and there is no room for the rest" : "")
                     """)
         } else if !hasAsked, idle > settings.requestTimeMax / 1000 {
             close(because: "no request within \(settings.requestTimeMax) ms of connecting")
@@ -630,11 +632,12 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     private static func describe(badLength length: Int32, max: Int) -> String {
         switch UInt32(bitPattern: length) {
-        case 0x1603_0000...0x1603_04ff: "a TLS handshake came to a listener without TLS"
+        case 0x1603_0000...0x1603_04ff: "received a TLS handshake on a plaintext listener"
         // "GET ", "POST", "HEAD", "PUT ".
-        case 0x4745_5420, 0x504f_5354, 0x4845_4144, 0x5055_5420: "an HTTP request came, not Kafka's"
-        case 0x5052_4920: "an HTTP/2 preface came: gRPC has a port of its own"
-        default: "a request claims \(length) bytes; 1 to \(max) are allowed"
+        case 0x4745_5420, 0x504f_5354, 0x4845_4144, 0x5055_5420:
+            "received an HTTP request on a Kafka listener"
+        case 0x5052_4920: "received an HTTP/2 preface: gRPC uses a separate port"
+        default: "invalid request size \(length): expected 1 to \(max) bytes"
         }
     }
 }

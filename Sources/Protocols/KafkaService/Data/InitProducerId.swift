@@ -22,7 +22,7 @@ extension RequestHandlers {
                 let stated = ProducerIdentity(id: request.producerId, epoch: request.producerEpoch)
                 guard (stated.id < 0) == (stated.epoch < 0) else {
                     throw Refusal(
-                        .invalidRequest, "a producer states its id and its epoch, or neither")
+                        .invalidRequest, "specify both the producer id and the epoch, or neither")
                 }
                 let reply = await transaction.perform {
                     .initialize(

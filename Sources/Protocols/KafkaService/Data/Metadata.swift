@@ -105,7 +105,7 @@ extension RequestHandlers {
         do throws(Fault) {
             let topic = try await admin.create(partitionCount: nil, settings: [:])
             logger.info(
-                "created a topic that a Kafka client asked for", metadata: ["topic": "\(name)"])
+                "auto-created a topic for a Kafka client", metadata: ["topic": "\(name)"])
             return topic
         } catch  where error.code == .topicExists {
             // Another client has created the topic meanwhile.

@@ -258,21 +258,21 @@ extension KafkaConnection {
         for partition: Partition
     ) throws(Fault) -> BatchBuffer {
         guard case .slice(let range) = records, !range.isEmpty else {
-            throw Fault(.invalidBatch, "there is no batch")
+            throw Fault(.invalidBatch, "the record batch is missing")
         }
         guard range.count <= partition.batchSizeMax else {
             throw Fault(
                 .batchTooLarge,
-                "a batch of \(range.count) bytes, the limit of \(partition.topic) is "
+                "the batch has \(range.count) bytes, the limit of \(partition.topic) is "
                     + "\(partition.batchSizeMax)")
         }
         let bytes = UnsafeRawBufferPointer(rebasing: frame[range])
         guard bytes.count >= BatchHeader.size else {
-            throw Fault(.invalidBatch, "a batch has at least 61 bytes, not \(bytes.count)")
+            throw Fault(.invalidBatch, "a batch must have at least 61 bytes, not \(bytes.count)")
         }
         let isZstd = bytes[22] & 7 == CompressionCodec.zstd.rawValue
         if isZstd, version < 7 {
-            throw Fault(.unsupportedCompression, "zstd is for Produce version 7 and newer")
+            throw Fault(.unsupportedCompression, "zstd requires Produce version 7 or later")
         }
         return BatchBuffer(copying: bytes)
     }
@@ -283,7 +283,7 @@ extension KafkaConnection {
     {
         guard (-1...1).contains(request.acks) else {
             var refusal = Refusal(
-                Fault(.invalidArgument, "acks is -1, 0 or 1, not \(request.acks)"))
+                Fault(.invalidArgument, "acks must be -1, 0 or 1, not \(request.acks)"))
             refusal.code = .invalidRequiredAcks
             throw refusal
         }

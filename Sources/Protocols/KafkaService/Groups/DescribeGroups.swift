@@ -24,7 +24,7 @@ extension RequestHandlers {
             if group.error == .groupIDNotFound {
                 // Earlier versions report an unknown group as dead, without an error.
                 if context.apiVersion < 6 { row.errorCode = .none }
-                row.errorMessage = "there is no group \(group.groupID)"
+                row.errorMessage = "group \(group.groupID) does not exist"
             }
             if request.includeAuthorizedOperations, group.error == nil {
                 row.authorizedOperations = context.scope.operations(onGroup: group.groupID)

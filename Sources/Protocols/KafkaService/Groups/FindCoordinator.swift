@@ -50,7 +50,7 @@ extension RequestHandlers {
         if type != Self.groupKey, type != Self.transactionKey {
             row.errorCode = .invalidRequest
             row.errorMessage =
-                "only groups and transactions have a coordinator; share groups are not served"
+                "only groups and transactions have a coordinator; share groups are not supported"
             note(Refusal(row.errorCode, row.errorMessage ?? ""), of: key, context)
             return row
         }
@@ -68,7 +68,7 @@ extension RequestHandlers {
             } else {
                 row.errorCode = .coordinatorNotAvailable
                 row.errorMessage =
-                    isGroup ? "the group has no coordinator at the moment" : absenceOfTransactions
+                    isGroup ? "the group coordinator is not available" : absenceOfTransactions
             }
         } catch {
             (row.errorCode, row.errorMessage) = (error.code, error.message)
@@ -91,7 +91,7 @@ extension RequestHandlers {
         let level = ClusterState.transactionsLevel
         return broker.featureLevel < level
             ? "transactions need feature level \(level): upgrade all servers"
-            : "the transactional id has no coordinator at the moment"
+            : "the transaction coordinator is not available"
     }
 }
 

@@ -28,10 +28,10 @@ extension KafkaConnection {
                 let answer = Answer(
                     connection: bound, loop: loop, id: id, correlationID: start.correlationID)
                 guard let key = ApiKey(rawValue: start.apiKey) else {
-                    return close(because: "there is no API key \(start.apiKey) here")
+                    return close(because: "unsupported API key \(start.apiKey)")
                 }
                 guard login.takes(key, at: registry.seconds) else {
-                    return close(because: "\(key.name) came from a client that is not logged in")
+                    return close(because: "received \(key.name) from an unauthenticated client")
                 }
                 guard isServed(key, start.apiVersion) else {
                     return refuseVersion(key, start.apiVersion, answer)
@@ -66,7 +66,7 @@ extension KafkaConnection {
 
     private func refuseVersion(_ key: ApiKey, _ version: Int16, _ answer: Answer) {
         guard key == .apiVersions else {
-            return close(because: "\(key.name) version \(version) is not served")
+            return close(because: "\(key.name) version \(version) is not supported")
         }
         // KIP-511: clients with newer versions learn the supported ones from a version 0 response.
         var response = ApiVersionsResponse()

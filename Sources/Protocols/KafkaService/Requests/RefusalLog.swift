@@ -57,6 +57,6 @@ final class RefusalLog: Sendable {
             "err_code": "\(fault.code.text)", "reason": "\(Refusal(fault).message)",
         ]
         if repeats > 0 { metadata["repeats"] = "\(repeats)" }
-        logger.notice("refused what a Kafka client asked for", metadata: metadata)
+        logger.notice("Kafka request rejected", metadata: metadata)
     }
 }

@@ -25,7 +25,7 @@ enum ResponseEncoder {
         precondition(gaps.count == batches.count, "each gap has its batches")
         let batchBytes = gaps.reduce(0) { $0 + $1.count }
         guard let length = Int32(exactly: writer.bytes.count + batchBytes) else {
-            return .close("the answer to \(key.name) is larger than the protocol can say")
+            return .close("the \(key.name) response exceeds the protocol's size limit")
         }
         var buffers: [ByteBuffer] = []
         let copiedBytes = gaps.reduce(0) { $0 + ($1.count < sliceSizeMin ? $1.count : 0) }

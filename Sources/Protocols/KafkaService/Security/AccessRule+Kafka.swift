@@ -15,24 +15,24 @@ extension AccessRule {
         guard let kind = ResourceKind(rawValue: UInt8(clamping: creation.resourceType)) else {
             throw Refusal(
                 .invalidRequest,
-                "rules for resources of type \(creation.resourceType) do not exist here")
+                "ACLs are not supported for resource type \(creation.resourceType)")
         }
         // 3 is literal, 4 prefixed; ANY and MATCH are for filters.
         guard (3...4).contains(creation.resourcePatternType) else {
             throw Refusal(
                 .invalidRequest,
-                "a rule's pattern is literal or prefixed, not of type "
-                    + "\(creation.resourcePatternType)")
+                "the pattern type must be LITERAL or PREFIXED, not \(creation.resourcePatternType)")
         }
         guard let operation = Operation(rawValue: UInt8(clamping: creation.operation)) else {
-            throw Refusal(.invalidRequest, "there is no operation \(creation.operation) here")
+            throw Refusal(.invalidRequest, "unsupported operation \(creation.operation)")
         }
         guard let effect = Effect(rawValue: UInt8(clamping: creation.permissionType)) else {
             throw Refusal(
-                .invalidRequest, "a rule allows or denies: \(creation.permissionType) is neither")
+                .invalidRequest,
+                "the permission type must be ALLOW or DENY, not \(creation.permissionType)")
         }
         guard let principal = creation.principal.removingBytes(prefix: Principal.typePrefix) else {
-            throw Refusal(.invalidRequest, "a principal is written User:NAME")
+            throw Refusal(.invalidRequest, "a principal must have the form User:NAME")
         }
         self.init(
             effect, principal, operation, on: kind,
@@ -53,15 +53,15 @@ extension RuleFilter {
         operation: Int8, permissionType: Int8
     ) throws(Refusal) {
         guard let nameMatch = NameMatch(rawValue: UInt8(clamping: patternType)) else {
-            throw Refusal(.invalidRequest, "there is no type of pattern \(patternType)")
+            throw Refusal(.invalidRequest, "unknown pattern type \(patternType)")
         }
         self.init(
-            kind: try Self.value(resourceType, "type of resource"), name: name,
+            kind: try Self.value(resourceType, "resource type"), name: name,
             nameMatch: nameMatch,
             // No rule has an empty principal, nor one of another type.
             principal: principal.map { $0.removingBytes(prefix: Principal.typePrefix) ?? "" },
             host: host, operation: try Self.value(operation, "operation"),
-            effect: try Self.value(permissionType, "type of permission"))
+            effect: try Self.value(permissionType, "permission type"))
     }
 
     private static func value<Code: RawRepresentable<UInt8>>(
@@ -69,7 +69,7 @@ extension RuleFilter {
     ) throws(Refusal) -> Code? {
         guard code != 1 else { return nil }
         guard let value = Code(rawValue: UInt8(clamping: code)) else {
-            throw Refusal(.invalidRequest, "there is no \(what) \(code) here")
+            throw Refusal(.invalidRequest, "unsupported \(what) \(code)")
         }
         return value
     }

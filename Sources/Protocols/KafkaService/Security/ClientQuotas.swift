@@ -95,7 +95,8 @@ private enum QuotaPart: String, CaseIterable {
 
     init(name: String) throws(Refusal) {
         guard let part = Self(rawValue: name) else {
-            throw Refusal(.invalidRequest, "quotas are for user, client-id and ip, not for \(name)")
+            throw Refusal(
+                .invalidRequest, "the quota entity type must be user, client-id or ip, not \(name)")
         }
         self = part
     }
@@ -127,7 +128,8 @@ extension QuotaSubject {
                 throw Refusal.twice("entity type", item.entityType)
             }
             guard item.entityName != Self.everybody else {
-                throw Refusal(.invalidRequest, "the name * is everybody, which is null here")
+                throw Refusal(
+                    .invalidRequest, "the name * is reserved: use null for the default entity")
             }
             self[keyPath: part.path] = item.entityName ?? Self.everybody
         }
@@ -138,20 +140,20 @@ extension AlterClientQuotasRequest.EntryData {
     /// The quotas that the entry sets, and with the limit 0 those that it removes.
     fileprivate func quotas(of subject: QuotaSubject) throws(Refusal) -> [ClientQuota] {
         guard ops.map(\.key).repeated.isEmpty else {
-            throw Refusal(.invalidRequest, "a limit of \(subject.text) is changed twice")
+            throw Refusal(.invalidRequest, "duplicate quota key for \(subject.text)")
         }
         var quotas: [ClientQuota] = []
         for change in ops {
             guard let kind = QuotaKind(kafkaName: change.key) else {
                 throw Refusal(
                     .invalidRequest,
-                    "there is no quota \(change.key), only "
+                    "unknown quota \(change.key); supported quotas: "
                         + QuotaKind.allCases.map(\.kafkaName).joined(separator: ", "))
             }
             // A removal is checked like the lowest limit.
             guard let limit = change.remove ? 1 : UInt64(exactly: change.value) else {
                 throw Refusal(
-                    .invalidRequest, "\(change.key) is a whole number, not \(change.value)")
+                    .invalidRequest, "\(change.key) must be an integer, not \(change.value)")
             }
             var quota = ClientQuota(subject, kind, limit: limit)
             do throws(Fault) { try quota.check() } catch {
@@ -189,7 +191,8 @@ private struct QuotaFilter {
             default:
                 throw Refusal(
                     .invalidRequest,
-                    "match type \(component.matchType) is unknown, or does not fit its name")
+                    "match type \(component.matchType) is unknown, or inconsistent with the entity name"
+                )
             }
             matches.append((part, match))
         }

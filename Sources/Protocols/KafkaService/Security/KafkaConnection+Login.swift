@@ -38,8 +38,8 @@ extension KafkaConnection {
             response.errorCode = .illegalSaslState
             response.errorMessage =
                 settings.saslMechanisms.isEmpty
-                ? "this listener has no SASL: connect without it"
-                : "SaslHandshake comes before SaslAuthenticate"
+                ? "SASL is not enabled on this listener: connect without it"
+                : "SaslHandshake must precede SaslAuthenticate"
             return answer.send(response, .saslAuthenticate, version)
         }
         logIn(with: request.authBytes, LoginReply(answer: answer, version: version))
@@ -93,7 +93,7 @@ extension KafkaConnection {
             principal: Principal(name: user, proof: .password), host: clientHost,
             validUntil: caller.validUntil)
         logger.debug(
-            "a Kafka client logged in",
+            "Kafka client authenticated",
             metadata: [
                 "client": "\(clientHost)", "user": "\(user)",
                 "mechanism": "\(login.mechanism.rawValue)",
@@ -117,7 +117,7 @@ extension KafkaConnection {
     /// The reason to close the connection because of its login; checked once a second.
     func loginFault(at now: Int64) -> String? {
         if login.isLate(at: now, secondsMax: settings.requestTimeMax / 1000) {
-            return "the client has not logged in within \(settings.requestTimeMax) ms"
+            return "the client did not authenticate within \(settings.requestTimeMax) ms"
         }
         return nil
     }

@@ -43,7 +43,7 @@ struct LoginReply: Sendable {
         }
         var response = SaslAuthenticateResponse()
         response.errorCode = .saslAuthenticationFailed
-        response.errorMessage = "the login failed: wrong user or password"
+        response.errorMessage = "authentication failed: invalid user name or password"
         let bytes = ResponseEncoder.encode(
             response, .saslAuthenticate, version, answer.correlationID)
         answer.loop.scheduleTask(in: Self.refusalDelay) {

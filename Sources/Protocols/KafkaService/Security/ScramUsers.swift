@@ -44,7 +44,7 @@ extension RequestHandlers {
                 }
             } else {
                 row.errorCode = .resourceNotFound
-                row.errorMessage = "there is no user \(name)"
+                row.errorMessage = "unknown user \(name)"
             }
             response.results.append(row)
         }
@@ -108,7 +108,7 @@ extension RequestHandlers {
         let credentials = try credentials(for: .alter, in: context.recording(change))
         // A salted password is as good as the password itself.
         guard context.isPrivate else {
-            throw Refusal(.policyViolation, "credentials are taken over TLS only")
+            throw Refusal(.policyViolation, "credentials are accepted only over TLS")
         }
         let mechanism = try parsed.get()
         let credential = ScramCredential(
@@ -123,7 +123,7 @@ extension RequestHandlers {
         guard upsertion.saltedPassword.count == mechanism.keySize else {
             throw Refusal(
                 .unacceptableCredential,
-                "a salted password of \(mechanism.name) has \(mechanism.keySize) bytes")
+                "a \(mechanism.name) salted password must have \(mechanism.keySize) bytes")
         }
         try await Refusal.of { () async throws(Fault) in
             try await credentials.setCredentials([credential], ofUser: upsertion.name)
@@ -132,7 +132,7 @@ extension RequestHandlers {
 
     private static func mechanism(_ number: Int8) throws(Refusal) -> ScramMechanism {
         guard let mechanism = UInt8(exactly: number).flatMap(ScramMechanism.init(rawValue:)) else {
-            throw Refusal(.unsupportedSaslMechanism, "there is no SCRAM mechanism \(number)")
+            throw Refusal(.unsupportedSaslMechanism, "unknown SCRAM mechanism \(number)")
         }
         return mechanism
     }

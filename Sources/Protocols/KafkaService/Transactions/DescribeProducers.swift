@@ -43,7 +43,7 @@ extension RequestHandlers {
         let id = try broker.topic(of: partition).topicID
         let replicas = broker.leadership(of: id, partition: partition.number)?.replicas
         guard replicas?.contains(broker.serverNumber) ?? true else {
-            throw Fault(.notLeader, "\(partition.name) has no replica here")
+            throw Fault(.notLeader, "\(partition.name) has no replica on this server")
         }
     }
 

@@ -43,9 +43,10 @@ extension RequestHandlers {
         do throws(TransactionError) {
             if let state = try await transaction.localState() { return state }
         } catch {
-            throw Refusal(KafkaErrorCode(error), "the transactional id is not coordinated here now")
+            throw Refusal(
+                KafkaErrorCode(error), "this server is not the coordinator of the transactional id")
         }
-        throw Refusal(.transactionalIdNotFound, "the transactional id is not known")
+        throw Refusal(.transactionalIdNotFound, "unknown transactional id")
     }
 
     /// The states of Kafka that no id has here.

@@ -65,10 +65,11 @@ extension RequestHandlers {
     ) throws(Refusal) -> (GroupCoordinator, Claim) {
         let transaction = try transaction(request.transactionalId, for: .write, context)
         guard let groups = context.groups(for: .read, on: request.groupId) else {
-            throw Refusal(.groupAuthorizationFailed, "no access to the group")
+            throw Refusal(.groupAuthorizationFailed, "not authorized to access the group")
         }
         guard let group = Participant(group: request.groupId) else {
-            throw Refusal(.invalidGroupId, "a group id has 1 to \(Participant.groupSizeMax) bytes")
+            throw Refusal(
+                .invalidGroupId, "a group id must have 1 to \(Participant.groupSizeMax) bytes")
         }
         let producer = ProducerIdentity(id: request.producerId, epoch: request.producerEpoch)
         return (

@@ -9,41 +9,41 @@ extension GroupObservation {
         switch self {
         case .rebalanceBegan(let group, let generation, let reason):
             logger.debug(
-                "a group is rebalanced",
+                "group rebalance started",
                 metadata: [
                     "group": "\(group)", "generation": "\(generation)",
                     "reason": "\(reason.rawValue)",
                 ])
         case .generationBegan(let group, let generation, let memberCount, let protocolName):
             logger.info(
-                "a group has a new generation",
+                "group generation started",
                 metadata: [
                     "group": "\(group)", "generation": "\(generation)",
                     "members": "\(memberCount)", "protocol": "\(protocolName)",
                 ])
         case .becameStable(let group, let generation):
             logger.debug(
-                "a group is stable",
+                "group is stable",
                 metadata: ["group": "\(group)", "generation": "\(generation)"])
         case .becameEmpty(let group, let generation):
             logger.info(
-                "the last member left a group",
+                "group is empty",
                 metadata: ["group": "\(group)", "generation": "\(generation)"])
         case .memberRemoved(let group, let memberID, let reason):
             logger.info(
-                "a member is no longer in its group",
+                "group member removed",
                 metadata: [
                     "group": "\(group)", "member": "\(memberID)", "reason": "\(reason.rawValue)",
                 ])
         case .groupRemoved(let group):
-            logger.info("a group was removed", metadata: ["group": "\(group)"])
+            logger.info("group deleted", metadata: ["group": "\(group)"])
         case .offsetsExpired(let group, let count):
             logger.info(
-                "offsets of a group have expired",
+                "group offsets expired",
                 metadata: ["group": "\(group)", "count": "\(count)"])
         case .appendFailed(let group):
             logger.warning(
-                "what a group has done could not be stored", metadata: ["group": "\(group)"])
+                "cannot store group state", metadata: ["group": "\(group)"])
         }
     }
 }

@@ -16,7 +16,10 @@ extension TransactionObservation {
                 metadata: ["transactional_id": "\(id)", "cause": "\(decider.rawValue)"])
         case .orphanEnded(let transaction, let outcome, let participant):
             logger.warning(
-                "ended a transaction that its coordinator had lost; other parts of it may have another outcome",
+                """
+                ended a transaction unknown to its coordinator; its other partitions and groups \
+                may have a different outcome
+                """,
                 metadata: [
                     "transactional_id": "\(transaction.id)",
                     "producer_id": "\(transaction.producer.id)",
