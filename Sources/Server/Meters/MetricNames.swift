@@ -9,23 +9,24 @@ extension MetricDefinition {
 
     public static let requestDuration = MetricDefinition(
         "cordwood_request_duration_seconds", .histogram,
-        "Time from a request to its answer, without the wait of a fetch for new records.",
+        "Request latency, excluding the time that a fetch waits for new records.",
         "protocol", "request")
     public static let requestErrors = MetricDefinition(
-        "cordwood_request_errors_total", .counter, "Requests, or parts of them, that failed.",
+        "cordwood_request_errors_total", .counter, "Failed requests, including partial failures.",
         "protocol", "request", "code")
     public static let produceDuration = MetricDefinition(
         "cordwood_produce_duration_seconds", .histogram,
-        "Time from the arrival of a batch until it is as durable as its topic requires.")
+        "Commit latency: time from the arrival of a batch until it is as durable as its topic requires."
+    )
     public static let produceStage = MetricDefinition(
         "cordwood_produce_stage_duration_seconds", .histogram,
         """
-        Parts of that time: in the queue, for the write, until the server has synced it, and until \
-        enough other servers have it; then until the client is answered.
+        Produce latency by stage: queueing, write, local sync, replication to a quorum, and \
+        response.
         """, "stage")
     public static let syncDuration = MetricDefinition(
         "cordwood_sync_duration_seconds", .histogram,
-        "Time that the disk takes to make written records durable, for all partitions together.")
+        "Disk sync latency, across all partitions.")
     public static let syncedBytes = MetricDefinition(
         "cordwood_synced_bytes_total", .counter,
         """
@@ -38,67 +39,71 @@ extension MetricDefinition {
         "cordwood_wal_unflushed_bytes", .gauge,
         "Bytes of the write-ahead log since its oldest record that is not flushed to its segment.")
     public static let walAge = MetricDefinition(
-        "cordwood_wal_oldest_record_age_seconds", .gauge, "Age of that record; normally under 20 s."
+        "cordwood_wal_oldest_record_age_seconds", .gauge,
+        "Age of the oldest write-ahead log record not flushed to its segment; normally under 20 s."
     )
     public static let walParked = MetricDefinition(
         "cordwood_wal_parked_partitions", .gauge,
-        "Failed partitions whose records of the write-ahead log are kept in a file of their own.")
+        "Failed partitions whose write-ahead log records are kept in a separate file.")
     public static let loginFailures = MetricDefinition(
-        "cordwood_login_failures_total", .counter, "Logins with a wrong name or password.",
+        "cordwood_login_failures_total", .counter,
+        "Authentication failures caused by an invalid user name or password.",
         "protocol")
     public static let accessDenied = MetricDefinition(
         "cordwood_access_denied_total", .counter,
-        "Operations that the access rules refused, or would refuse in the mode watch.")
+        "Operations that the access rules denied, or would deny in watch mode.")
     public static let connections = MetricDefinition(
-        "cordwood_connections", .gauge, "Open connections of clients.", "protocol")
+        "cordwood_connections", .gauge, "Open client connections.", "protocol")
     public static let eventLoopDelay = MetricDefinition(
         "cordwood_event_loop_delay_seconds", .histogram,
-        "Delay of the timers of event loops, which all their connections share.")
+        "Event loop lag: the delay of a loop's timers, which affects all its connections.")
 
     // MARK: Topics
 
     public static let recordsAppended = MetricDefinition(
-        "cordwood_records_appended_total", .counter, "Records that were appended.", "topic")
+        "cordwood_records_appended_total", .counter, "Records appended.", "topic")
     public static let bytesAppended = MetricDefinition(
-        "cordwood_bytes_appended_total", .counter, "Bytes of batches that were appended.", "topic")
+        "cordwood_bytes_appended_total", .counter, "Bytes of batches appended.", "topic")
     public static let recordsRead = MetricDefinition(
-        "cordwood_records_read_total", .counter, "Records that were sent to consumers.", "topic")
+        "cordwood_records_read_total", .counter, "Records sent to consumers.", "topic")
     public static let bytesRead = MetricDefinition(
-        "cordwood_bytes_read_total", .counter, "Bytes of batches that were sent to consumers.",
+        "cordwood_bytes_read_total", .counter, "Bytes of batches sent to consumers.",
         "topic")
 
     // MARK: Partitions with a replica on the server
 
     public static let logStartOffset = MetricDefinition(
-        "cordwood_partition_log_start_offset", .gauge, "First offset that is available.", "topic",
+        "cordwood_partition_log_start_offset", .gauge,
+        "Log start offset: the first available offset.", "topic",
         "partition")
     public static let highWatermark = MetricDefinition(
-        "cordwood_partition_high_watermark", .gauge, "Offset after the last committed record.",
+        "cordwood_partition_high_watermark", .gauge,
+        "High watermark: the offset after the last committed record.",
         "topic", "partition")
     public static let partitionSize = MetricDefinition(
-        "cordwood_partition_size_bytes", .gauge, "Size on the disk.", "topic", "partition")
+        "cordwood_partition_size_bytes", .gauge, "Size on disk.", "topic", "partition")
     public static let segments = MetricDefinition(
         "cordwood_partition_segments", .gauge, "Number of segments.", "topic", "partition")
     public static let partitionLeader = MetricDefinition(
         "cordwood_partition_leader", .gauge, "1 if this server leads the partition, else 0.",
         "topic", "partition")
     public static let queuedBytes = MetricDefinition(
-        "cordwood_queued_bytes", .gauge, "Bytes of batches that wait to be written.")
+        "cordwood_queued_bytes", .gauge, "Bytes of batches queued for writing.")
     public static let damagedPartitions = MetricDefinition(
         "cordwood_damaged_partitions", .gauge, "Partitions with records that cannot be read.")
     public static let failedPartitions = MetricDefinition(
         "cordwood_failed_partitions", .gauge,
-        "Partitions that take no records after an error of the disk.")
+        "Partitions that reject writes after a disk error.")
     public static let repairs = MetricDefinition(
         "cordwood_repairs_total", .counter,
-        "Repairs from other replicas that began: of damaged records in place, or of a whole replica.",
+        "Repairs started from other replicas: of damaged records in place, or of a whole replica.",
         "kind")
 
     // MARK: Compaction
 
     public static let dirtyBytes = MetricDefinition(
         "cordwood_compaction_dirty_bytes", .gauge,
-        "Bytes of closed segments that compaction has not reached.", "topic", "partition")
+        "Bytes of closed segments not yet compacted.", "topic", "partition")
     public static let horizonAge = MetricDefinition(
         "cordwood_compaction_horizon_age_seconds", .gauge,
         "How long tombstones have waited for other replicas to be compacted.", "topic", "partition")
@@ -106,44 +111,50 @@ extension MetricDefinition {
         "cordwood_compaction_bytes_total", .counter, "Bytes that compaction has read and written.",
         "direction")
     public static let failedPasses = MetricDefinition(
-        "cordwood_compaction_failures_total", .counter, "Passes of compaction that failed.")
+        "cordwood_compaction_failures_total", .counter, "Failed compaction passes.")
 
     // MARK: Replication
 
     public static let leaderlessPartitions = MetricDefinition(
         "cordwood_leaderless_partitions", .gauge,
-        "Partitions of the whole cluster without a leader, as this server knows them.")
+        "Offline partitions: those without a leader in the whole cluster, as seen by this server.")
     public static let underReplicatedPartitions = MetricDefinition(
         "cordwood_under_replicated_partitions", .gauge,
-        "Partitions led by this server whose replicas are not all in sync.")
+        "Under-replicated partitions: those led by this server whose replicas are not all in sync.")
     public static let replicaLag = MetricDefinition(
         "cordwood_replica_lag_records", .gauge,
-        "Records that the replica of another server lacks, as its leader knows.", "topic",
+        "Follower lag in records, as seen by the leader.", "topic",
         "partition", "replica")
     public static let leadershipChanges = MetricDefinition(
         "cordwood_leadership_changes_total", .counter,
-        "Times that this server began to lead a partition.")
+        "Times that this server became a partition leader.")
     public static let servers = MetricDefinition(
-        "cordwood_servers", .gauge, "Servers of the cluster that this one reaches or not.", "state")
+        "cordwood_servers", .gauge,
+        "Servers in the cluster, by whether this server can reach them.", "state")
 
     public static let clockError = MetricDefinition(
         "cordwood_clock_error_seconds", .gauge,
         """
-        Difference between the server's clock and the median of the cluster's; 0 if it is less than a \
-        minute.
+        Clock skew from the cluster's median; 0 if it is less than a minute.
         """)
 
     // MARK: Consumer groups
 
     public static let groupLagRecords = MetricDefinition(
         "cordwood_group_lag_records", .gauge,
-        "Records that a consumer group has not consumed yet, at the partition's leader.", "group",
+        "Consumer group lag in records, reported by the partition's leader.", "group",
         "topic", "partition")
     public static let groupLagSeconds = MetricDefinition(
         "cordwood_group_lag_seconds", .gauge,
-        "How long the oldest of these records has been there.", "group", "topic", "partition")
+        "Consumer group lag in time: the age of the oldest unconsumed record.", "group", "topic",
+        "partition")
+    public static let groupRebalancing = MetricDefinition(
+        "cordwood_group_rebalancing", .gauge,
+        "1 while a consumer group is rebalancing, otherwise 0. Reported by its coordinator.",
+        "group", "type")
     public static let groupMembers = MetricDefinition(
-        "cordwood_group_members", .gauge, "Members of a consumer group, at its coordinator.",
+        "cordwood_group_members", .gauge,
+        "Members of a consumer group, reported by its coordinator.",
         "group")
 
     // MARK: Transactions
@@ -156,46 +167,47 @@ extension MetricDefinition {
         """, "result", "cause")
     public static let orphanedTransactions = MetricDefinition(
         "cordwood_transactions_orphaned_total", .counter,
-        "Transactions that were ended in a partition or group, and that their coordinator did not know."
+        "Transactions ended in a partition or group that were unknown to their coordinator."
     )
     public static let transactionalIDs = MetricDefinition(
         "cordwood_transactional_ids", .gauge, "Transactional ids that this server coordinates.")
     public static let openTransactions = MetricDefinition(
-        "cordwood_transactions_open", .gauge, "Transactions of these ids that are open or ending.")
+        "cordwood_transactions_open", .gauge,
+        "Open or completing transactions that this server coordinates.")
     public static let oldestTransactionAge = MetricDefinition(
         "cordwood_transaction_oldest_age_seconds", .gauge,
-        "Age of the oldest of these transactions; 0 if there is none.")
+        "Age of the oldest open or completing transaction; 0 if there is none.")
     public static let unstableRecords = MetricDefinition(
         "cordwood_partition_unstable_records", .gauge,
         """
-        High watermark minus last stable offset: records that readers of committed records wait for. \
-        Only at the leader, and absent while it is 0.
+        High watermark minus last stable offset: records not yet visible to read_committed \
+        consumers. Reported by the leader, and absent while it is 0.
         """, "topic", "partition")
 
     // MARK: The disk, the process and the server itself
 
     public static let diskFree = MetricDefinition(
-        "cordwood_disk_free_bytes", .gauge, "Free space of the disk with the data directory.")
+        "cordwood_disk_free_bytes", .gauge, "Free space on the data directory's disk.")
     public static let diskSize = MetricDefinition(
-        "cordwood_disk_size_bytes", .gauge, "Size of that disk.")
+        "cordwood_disk_size_bytes", .gauge, "Total size of the data directory's disk.")
     public static let diskState = MetricDefinition(
-        "cordwood_disk_state", .gauge, "0 ok, 1 low, 2 full: the server takes no records.")
+        "cordwood_disk_state", .gauge, "Disk state: 0 ok, 1 low, 2 full (writes are rejected).")
     public static let certificateEnd = MetricDefinition(
         "cordwood_certificate_expiry_timestamp_seconds", .gauge,
-        "When the server's certificate ends, in seconds since the Unix epoch.")
+        "Expiry time of the server's certificate, in seconds since the Unix epoch.")
     public static let buildInfo = MetricDefinition(
         "cordwood_build_info", .gauge, "Always 1; the label has the version.", "version")
     public static let droppedSeries = MetricDefinition(
         "cordwood_metric_series_dropped_total", .counter,
-        "Series that were left out because there were too many.")
+        "Series dropped because of the cardinality limit.")
     public static let exportedSpans = MetricDefinition(
-        "cordwood_spans_exported_total", .counter, "Spans that a collector of traces has taken.")
+        "cordwood_spans_exported_total", .counter, "Spans exported to the trace collector.")
     public static let droppedSpans = MetricDefinition(
-        "cordwood_spans_dropped_total", .counter, "Spans that no collector got.", "reason")
+        "cordwood_spans_dropped_total", .counter, "Spans dropped without being exported.", "reason")
     public static let residentMemory = MetricDefinition(
-        "process_resident_memory_bytes", .gauge, "Memory of the process.")
+        "process_resident_memory_bytes", .gauge, "Resident memory of the process.")
     public static let processorTime = MetricDefinition(
-        "process_cpu_seconds_total", .counter, "Processor time that the process has used.")
+        "process_cpu_seconds_total", .counter, "CPU time used by the process.")
     public static let startTime = MetricDefinition(
         "process_start_time_seconds", .gauge,
         "When the process started, in seconds since the Unix epoch.")
@@ -211,26 +223,28 @@ extension MetricDefinition {
             "serf_members", .gauge, "Known members, this one included.", "node", "status"),
         MetricDefinition("serf_probes_total", .counter, "Probes of other members.", "node"),
         MetricDefinition(
-            "serf_probe_failures_total", .counter, "Probes without any answer.", "node"),
+            "serf_probe_failures_total", .counter, "Probes that received no response.", "node"),
         MetricDefinition(
             "serf_probes_by_stream_total", .counter,
-            "Probes that were answered only over a stream: packets are lost.", "node"),
+            "Probes that succeeded only over TCP, which indicates UDP packet loss.", "node"),
         MetricDefinition("serf_suspicions_total", .counter, "Members that became suspect.", "node"),
         MetricDefinition(
             "serf_refutations_total", .counter,
-            "Claims that this member is dead or leaves, which it refuted.", "node"),
+            "Refuted claims that this member is dead or leaving.", "node"),
         MetricDefinition(
             "serf_health_score", .gauge,
             "0 if healthy, up to 7 if this member is slow or badly connected.", "node"),
         MetricDefinition(
-            "serf_gossip_bytes_total", .counter, "Bytes of packets.", "node", "direction"),
+            "serf_gossip_bytes_total", .counter, "Bytes in gossip packets.", "node", "direction"),
         MetricDefinition("serf_gossip_packets_total", .counter, "Packets.", "node", "direction"),
         MetricDefinition(
-            "serf_gossip_messages_total", .counter, "Messages in packets.", "node", "direction"),
+            "serf_gossip_messages_total", .counter, "Messages in gossip packets.", "node",
+            "direction"),
         MetricDefinition(
-            "serf_dropped_total", .counter, "Packets and streams that were refused or not sent.",
+            "serf_dropped_total", .counter,
+            "Gossip packets and streams that were rejected or not sent.",
             "node", "reason"),
-        MetricDefinition("serf_queue_depth", .gauge, "Messages in a queue.", "node", "queue"),
+        MetricDefinition("serf_queue_depth", .gauge, "Queued gossip messages.", "node", "queue"),
         MetricDefinition(
             "serf_queue_overflows_total", .counter,
             "Messages that were dropped because a queue was full.", "node"),
@@ -247,7 +261,8 @@ extension MetricDefinition {
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
-            servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, transactions,
+            servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, groupRebalancing,
+            transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
             unstableRecords, diskFree, diskSize,
             diskState,
