@@ -47,6 +47,11 @@ def run_confluent(options):
         "enable.auto.commit": False, "fetch.wait.max.ms": 50, "reconnect.backoff.ms": 50,
         "reconnect.backoff.max.ms": 200, "topic.metadata.refresh.interval.ms": 1000,
         "error_cb": lambda error: say("error", code=error.code(), text=str(error))}
+    if options.protocol == "consumer":
+        # The server decides the timeouts, and runs the assignor.
+        del settings["session.timeout.ms"], settings["heartbeat.interval.ms"]
+        settings["group.remote.assignor"] = settings.pop("partition.assignment.strategy")
+        settings["group.protocol"] = "consumer"
     if options.instance:
         settings["group.instance.id"] = options.instance
     consumer = confluent_kafka.Consumer(settings)
@@ -201,6 +206,8 @@ def main():
     parser.add_argument("group")
     parser.add_argument("topic")
     parser.add_argument("--assignor", default="range")
+    parser.add_argument("--protocol", choices=["classic", "consumer"], default="classic",
+                        help="of confluent; the other clients have only the classic protocol")
     parser.add_argument("--instance")
     parser.add_argument("--session", type=int, default=6000)
     parser.add_argument("--heartbeat", type=int, default=300)

@@ -105,6 +105,10 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case describeTransactions = 65
     /// Lists the transactional ids that a node coordinates.
     case listTransactions = 66
+    /// Joins, stays in or leaves a group of the consumer protocol, and receives the assignment.
+    case consumerGroupHeartbeat = 68
+    /// Describes groups of the consumer protocol, with their members and assignments.
+    case consumerGroupDescribe = 69
     /// Lists the resources that have configurations.
     case listConfigResources = 74
     /// Describes the partitions of topics, page by page.
@@ -163,6 +167,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .unregisterBroker: "UnregisterBroker"
         case .describeTransactions: "DescribeTransactions"
         case .listTransactions: "ListTransactions"
+        case .consumerGroupHeartbeat: "ConsumerGroupHeartbeat"
+        case .consumerGroupDescribe: "ConsumerGroupDescribe"
         case .listConfigResources: "ListConfigResources"
         case .describeTopicPartitions: "DescribeTopicPartitions"
         }
@@ -221,6 +227,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .unregisterBroker: 0...0
         case .describeTransactions: 0...0
         case .listTransactions: 0...1
+        case .consumerGroupHeartbeat: 0...1
+        case .consumerGroupDescribe: 0...1
         case .listConfigResources: 0...1
         case .describeTopicPartitions: 0...0
         }
@@ -279,6 +287,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .unregisterBroker: 0
         case .describeTransactions: 0
         case .listTransactions: 0
+        case .consumerGroupHeartbeat: 0
+        case .consumerGroupDescribe: 0
         case .listConfigResources: 0
         case .describeTopicPartitions: 0
         }
@@ -337,6 +347,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .unregisterBroker: UnregisterBrokerRequest.self
         case .describeTransactions: DescribeTransactionsRequest.self
         case .listTransactions: ListTransactionsRequest.self
+        case .consumerGroupHeartbeat: ConsumerGroupHeartbeatRequest.self
+        case .consumerGroupDescribe: ConsumerGroupDescribeRequest.self
         case .listConfigResources: ListConfigResourcesRequest.self
         case .describeTopicPartitions: DescribeTopicPartitionsRequest.self
         }
@@ -395,6 +407,8 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .unregisterBroker: UnregisterBrokerResponse.self
         case .describeTransactions: DescribeTransactionsResponse.self
         case .listTransactions: ListTransactionsResponse.self
+        case .consumerGroupHeartbeat: ConsumerGroupHeartbeatResponse.self
+        case .consumerGroupDescribe: ConsumerGroupDescribeResponse.self
         case .listConfigResources: ListConfigResourcesResponse.self
         case .describeTopicPartitions: DescribeTopicPartitionsResponse.self
         }

@@ -104,4 +104,5 @@ extension KafkaErrorCode {
     public static let mismatchedEndpointType = Self(rawValue: 114)
     public static let unsupportedEndpointType = Self(rawValue: 115)
     public static let transactionAbortable = Self(rawValue: 120)
+    public static let invalidRegularExpression = Self(rawValue: 128)
 }

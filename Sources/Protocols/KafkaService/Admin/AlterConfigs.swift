@@ -6,7 +6,7 @@ internal import Faults
 internal import KafkaProtocol
 internal import Logging
 
-/// AlterConfigs: replaces all settings of a topic, or all throttles of a broker.
+/// AlterConfigs: replaces all settings of a topic or a group, or all throttles of a broker.
 extension RequestHandlers {
     func alterConfigs(
         _ request: AlterConfigsRequest, _ context: RequestContext
@@ -48,9 +48,10 @@ extension RequestHandlers {
     ) throws(Refusal) {
         guard !repeated.contains(target) else { throw .twice("resource", target.name) }
         if let name = configs.repeated.sorted().first { throw .twice("setting", name) }
-        guard [.topic, .broker].contains(ConfigResource(rawValue: target.type)) else {
+        guard [.topic, .broker, .group].contains(ConfigResource(rawValue: target.type)) else {
             throw Refusal(
-                .invalidRequest, "resources of type \(target.type) have no configurations here")
+                .invalidRequest, "configurations are not supported for resource type \(target.type)"
+            )
         }
     }
 
@@ -58,6 +59,11 @@ extension RequestHandlers {
         _ target: ConfigTarget, set: [String: String], reset: [String], replacesAll: Bool,
         validateOnly: Bool, in context: RequestContext
     ) async throws(Refusal) {
+        if target.type == ConfigResource.group.rawValue {
+            return try await configure(
+                group: target.name, set: set, reset: reset, replacesAll: replacesAll,
+                validateOnly: validateOnly, in: context.scope)
+        }
         guard target.type == ConfigResource.topic.rawValue else {
             return try await configure(
                 broker: target.name, set: set, reset: reset, replacesAll: replacesAll,

@@ -2,7 +2,7 @@
 
 internal import ClusterCore
 
-/// A configuration of a topic or of this broker, as Kafka's clients see it.
+/// A configuration of a topic, a group or this broker, as Kafka's clients see it.
 struct ConfigEntry: Sendable, Equatable {
     /// The source of a value, with Kafka's numbers.
     enum Source: Int8, Sendable {
@@ -11,6 +11,7 @@ struct ConfigEntry: Sendable, Equatable {
         case allBrokers = 3
         case configurationFile = 4
         case `default` = 5
+        case group = 8
     }
 
     typealias Kind = TopicSettingDefinition.KafkaType

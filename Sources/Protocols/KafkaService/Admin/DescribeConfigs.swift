@@ -15,7 +15,7 @@ enum ConfigResource: Int8 {
     case group = 32
 }
 
-/// DescribeConfigs: returns the configurations of topics and of this broker.
+/// DescribeConfigs: returns the configurations of topics, groups and this broker.
 extension RequestHandlers {
     func describeConfigs(
         _ request: DescribeConfigsRequest, _ context: RequestContext
@@ -71,10 +71,11 @@ extension RequestHandlers {
                 throw Refusal(.invalidRequest, "this is broker \(brokerID), not \(name)")
             }
             return brokerEntries(broker, advertised: context.advertised)
-        // Tools describe the settings of every group, and none has any.
-        case .group, .clientMetrics: return []
+        case .group: return try entries(ofGroup: name, in: context.scope)
+        case .clientMetrics: return []
         case .brokerLogger, nil:
-            throw Refusal(.invalidRequest, "resources of type \(type) have no configurations here")
+            throw Refusal(
+                .invalidRequest, "configurations are not supported for resource type \(type)")
         }
     }
 

@@ -6,7 +6,7 @@ internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
-/// IncrementalAlterConfigs: changes or resets some settings of a topic or a broker, and keeps the others.
+/// IncrementalAlterConfigs: changes or resets some settings of a resource, and keeps the others.
 extension RequestHandlers {
     func incrementalAlterConfigs(
         _ request: IncrementalAlterConfigsRequest, _ context: RequestContext
@@ -50,7 +50,7 @@ extension RequestHandlers {
         for config in configs {
             guard let operation = Operation(rawValue: config.configOperation) else {
                 throw Refusal(
-                    .invalidRequest, "there is no operation \(config.configOperation) on settings")
+                    .invalidRequest, "unknown configuration operation \(config.configOperation)")
             }
             if operation == .delete {
                 reset.append(config.name)
@@ -73,7 +73,7 @@ extension RequestHandlers {
     ) throws(Refusal) -> String {
         guard TopicSettingDefinition.named(name)?.kafkaType == .list else {
             throw Refusal(
-                .invalidConfig, "\(name) is no list that words could be added to or taken from")
+                .invalidConfig, "\(name) is not a list, so APPEND and SUBTRACT are not allowed")
         }
         let description: TopicDescription
         do throws(Fault) {

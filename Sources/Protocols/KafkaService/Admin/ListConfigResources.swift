@@ -4,7 +4,7 @@ internal import AccessCore
 internal import BrokerRuntime
 internal import KafkaProtocol
 
-/// ListConfigResources: lists the topics and brokers, which are the resources with configurations.
+/// ListConfigResources: lists the brokers, the topics, and the groups with settings of their own.
 extension RequestHandlers {
     func listConfigResources(
         _ request: ListConfigResourcesRequest, _ context: RequestContext
@@ -24,6 +24,7 @@ extension RequestHandlers {
         let names: [(ConfigResource, [String])] = [
             (.broker, endpoints(advertised: context.advertised).map { "\($0.id)" }),
             (.topic, context.scope.topics.map(\.name)),
+            (.group, context.scope.configuredGroups),
         ]
         for (type, names) in names where asked.isEmpty || asked.contains(type.rawValue) {
             response.configResources += names.map { name in

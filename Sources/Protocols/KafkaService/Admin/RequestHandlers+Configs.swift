@@ -78,50 +78,54 @@ extension RequestHandlers {
         let unset = KafkaSettings()
         let unsetBroker = BrokerSettings()
         let entries = [
-            entry("node.id", .int, "\(brokerID)", nil, "The number of this broker."),
-            entry("broker.id", .int, "\(brokerID)", nil, "The number of this broker."),
-            entry("log.dirs", .list, broker.dataDirectory, nil, "Where all records are kept."),
+            entry("node.id", .int, "\(brokerID)", nil, "The id of this broker."),
+            entry("broker.id", .int, "\(brokerID)", nil, "The id of this broker."),
+            entry(
+                "log.dirs", .list, broker.dataDirectory, nil,
+                "The directory that stores the log data."),
             entry(
                 "advertised.listeners", .list,
                 "\(settings.listenerLabel)://\(advertised.host):\(advertised.port)", nil,
-                "What clients are told to connect to."),
+                "The addresses advertised to clients."),
             entry(
                 "num.partitions", .int, "\(broker.topicDefaults.partitionCount)",
                 "\(unsetBroker.partitionCountDefault)",
-                "Partitions of a topic whose creator does not say how many."),
+                "The default number of partitions per topic."),
             entry(
                 "log.retention.check.interval.ms", .long,
                 "\(broker.settings.housekeepingMilliseconds)",
                 "\(unsetBroker.housekeepingMilliseconds)",
-                "Milliseconds between looks at what retention asks for."),
+                "The interval between retention checks, in milliseconds."),
             entry(
                 "default.replication.factor", .int, "\(replicationFactor)", "1",
-                "Replicas of a topic's partitions."),
+                "The default replication factor."),
             entry(
                 "delete.topic.enable", .boolean, "true", "true", "Whether topics can be deleted."),
             entry(
                 "auto.create.topics.enable", .boolean, "\(settings.autoCreateTopics)",
                 "\(unset.autoCreateTopics)",
-                "Whether a topic that is asked for, and is not there, is created."),
+                "Whether a missing topic is created automatically when a client requests it."),
             entry(
                 "socket.request.max.bytes", .int, "\(settings.requestBytesMax)",
-                "\(unset.requestBytesMax)", "The largest request, in bytes."),
+                "\(unset.requestBytesMax)", "The maximum request size, in bytes."),
             entry(
                 "fetch.max.bytes", .int, "\(settings.fetchBytesMax)", "\(unset.fetchBytesMax)",
-                "The largest answer to a fetch, in bytes, but for a larger first batch."),
+                "The maximum fetch response size, in bytes. A larger first batch is still returned."
+            ),
             entry(
                 "queued.max.request.bytes", .long, "\(settings.serverBytesMax)",
                 "\(unset.serverBytesMax)",
-                "Bytes of requests under way beyond which no more are read."),
+                "The total size of in-flight requests, in bytes, above which no more are read."),
             entry(
                 "connections.max.idle.ms", .long, "\(settings.idleMax)", "\(unset.idleMax)",
-                "Milliseconds after which a connection without requests is closed."),
+                "The idle time after which a connection is closed, in milliseconds."),
             entry(
                 "max.connections", .int, "\(settings.connectionsMax)", "\(unset.connectionsMax)",
-                "Connections at a time."),
+                "The maximum number of connections."),
             entry(
                 "max.connections.per.ip", .int, "\(settings.connectionsPerAddressMax)",
-                "\(unset.connectionsPerAddressMax)", "Connections at a time from one address."),
+                "\(unset.connectionsPerAddressMax)",
+                "The maximum number of connections per IP address."),
         ]
         return entries + groupEntries(broker.settings.groups, unset: unsetBroker.groups)
     }
@@ -133,21 +137,30 @@ extension RequestHandlers {
             entry(
                 "group.initial.rebalance.delay.ms", .int, "\(groups.initialRebalanceDelay)",
                 "\(unset.initialRebalanceDelay)",
-                "Milliseconds that an empty group waits for more members before it shares out."),
+                "The time an empty group waits for more members before its first rebalance, in milliseconds."
+            ),
             entry(
                 "group.max.session.timeout.ms", .int, "\(groups.sessionTimeoutMax)",
                 "\(unset.sessionTimeoutMax)",
-                "The greatest session timeout that a member may ask for, in milliseconds."),
+                "The maximum session timeout of a group member, in milliseconds."),
             entry(
                 "group.min.session.timeout.ms", .int, "\(groups.sessionTimeoutMin)",
                 "\(unset.sessionTimeoutMin)",
-                "The least session timeout that a member may ask for, in milliseconds."),
+                "The minimum session timeout of a group member, in milliseconds."),
+            entry(
+                "group.consumer.heartbeat.interval.ms", .int, "\(groups.consumerHeartbeatInterval)",
+                "\(unset.consumerHeartbeatInterval)", GroupConfigKey.heartbeatInterval.documentation
+            ),
+            entry(
+                "group.consumer.session.timeout.ms", .int, "\(groups.consumerSessionTimeout)",
+                "\(unset.consumerSessionTimeout)", GroupConfigKey.sessionTimeout.documentation),
             entry(
                 "group.max.size", .int, "\(groups.membersMax)", "\(unset.membersMax)",
-                "The most members of a group."),
+                "The maximum number of members in a group."),
             entry(
                 "offset.metadata.max.bytes", .int, "\(groups.offsetMetadataSizeMax)",
-                "\(unset.offsetMetadataSizeMax)", "The most bytes beside a committed offset."),
+                "\(unset.offsetMetadataSizeMax)",
+                "The maximum size of a committed offset's metadata, in bytes."),
         ]
     }
 

@@ -11,7 +11,8 @@ extension KafkaConnection {
         if !request.clientSoftwareName.isEmpty {
             software = "\(request.clientSoftwareName) \(request.clientSoftwareVersion)"
             logger.debug(
-                "a Kafka client", metadata: ["client": "\(clientHost)", "software": "\(software)"])
+                "Kafka client connected",
+                metadata: ["client": "\(clientHost)", "software": "\(software)"])
         }
         var response = ApiVersionsResponse()
         response.apiKeys = ApiKey.allCases.map(Self.versionRow)
@@ -19,7 +20,7 @@ extension KafkaConnection {
         answer.send(response, .apiVersions, version)
     }
 
-    /// Adds the feature level as a feature of its own, and the one feature of Kafka that clients look for.
+    /// Adds the feature level as a feature of its own, and the features of Kafka that clients look for.
     private static func describe(featureLevel level: UInt16, in response: inout ApiVersionsResponse)
     {
         func add(_ name: String, upTo known: UInt16, level: UInt16) {
@@ -38,6 +39,7 @@ extension KafkaConnection {
         add("cordwood.version", upTo: ClusterState.knownLevel, level: level)
         // With version 2 producers raise their epoch after each transaction (KIP-890).
         add("transaction.version", upTo: 2, level: level >= ClusterState.transactionsLevel ? 2 : 0)
+        add("group.version", upTo: 1, level: level >= ClusterState.consumerGroupsLevel ? 1 : 0)
         guard level > 0 else { return }
         // The level never falls, so it orders the answers of different servers.
         response.finalizedFeaturesEpoch = Int64(level)

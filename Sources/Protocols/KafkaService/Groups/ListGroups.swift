@@ -20,7 +20,7 @@ extension RequestHandlers {
             row.groupId = group.groupID
             row.protocolType = group.protocolType
             row.groupState = group.state.rawValue
-            row.groupType = ListGroups.Answer.type
+            row.groupType = group.type.rawValue
             return row
         }
         return response

@@ -66,7 +66,7 @@ extension RequestHandlers {
         let found = await committed(
             of: group.groupId,
             group.topics?.map { OffsetFetch.Topic(name: $0.name, partitions: $0.partitionIndexes) },
-            requiresStable: requiresStable, in: scope)
+            requiresStable: requiresStable, member: (group.memberId, group.memberEpoch), in: scope)
         var response = OffsetFetchResponse.OffsetFetchResponseGroup()
         response.groupId = group.groupId
         response.errorCode = found.error
@@ -108,7 +108,7 @@ extension RequestHandlers {
     /// The committed offsets of the requested partitions; with `nil`, of all that have some.
     private func committed(
         of group: String, _ topics: [OffsetFetch.Topic]?, requiresStable: Bool,
-        in scope: RequestScope
+        member: (id: String?, epoch: Int32) = (nil, -1), in scope: RequestScope
     ) async -> Committed {
         func failed(_ error: KafkaErrorCode) -> Committed {
             Committed(error: error, topics: (topics ?? []).map(Self.withoutOffsets))
@@ -126,6 +126,8 @@ extension RequestHandlers {
         let asked = topics?.filter { !names.contains($0.name) }
         var fetch = OffsetFetch(groupID: group, topics: asked)
         fetch.requiresStable = requiresStable
+        fetch.memberID = member.id
+        fetch.memberEpoch = member.epoch
         let answer = await groups.offsetFetch(fetch)
         if let error = answer.error {
             // Consumers before Kafka 3.9 fail if this response says "not available".

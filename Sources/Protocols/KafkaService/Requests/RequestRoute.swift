@@ -49,6 +49,8 @@ struct RequestRoute: Sendable {
         case .syncGroup: task(bytesMax: groupBytesMax) { $0.syncGroup }
         case .offsetCommit: task(bytesMax: 8 << 20) { $0.offsetCommit }
         case .heartbeat: task { $0.heartbeat }
+        case .consumerGroupHeartbeat: task(bytesMax: 1 << 20) { $0.consumerGroupHeartbeat }
+        case .consumerGroupDescribe: task(bytesMax: 1 << 20) { $0.consumerGroupDescribe }
         case .leaveGroup: task { $0.leaveGroup }
         case .offsetFetch: task { $0.offsetFetch }
         case .describeGroups: task { $0.describeGroups }
@@ -114,7 +116,10 @@ struct RequestRoute: Sendable {
                 guard let response = await handlers.endTxn(request, context) else {
                     return answer.send {
                         .close(
-                            "EndTxn came on a connection that is older than its transaction; the client repeats it"
+                            """
+                            EndTxn arrived on a connection that is older than its transaction; \
+                            the client will retry
+                            """
                         )
                     }
                 }

@@ -200,9 +200,9 @@ public struct AuditChange: Sendable {
     ///
     /// The value of an unknown one is hidden, since it could be a secret.
     private static func fields(of settings: [String: String]) -> [(String, String?)] {
-        let known =
-            TopicDefaults.names + TopicSettings.facts.map(\.name) + ["replicas"]
-            + Throttle.Kind.allCases.map(\.name)
+        var known = TopicDefaults.names + TopicSettings.facts.map(\.name) + ["replicas"]
+        known += Throttle.Kind.allCases.map(\.name)
+        known += GroupConfigKey.allCases.map(\.rawValue)
         return settings.sorted { $0.key < $1.key }.map {
             ($0.key, known.contains($0.key) ? $0.value : "***")
         }

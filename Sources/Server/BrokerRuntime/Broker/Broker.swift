@@ -58,6 +58,8 @@ public final class Broker: Sendable {
     let access: AccessDirectory
     let reporter: ServerReporter
     let coordinators: GroupDirectory
+    let consumerProtocol: ConsumerProtocolGate
+    let patterns: PatternMatcher
     let audit: Audit
     let relayTickets = RelayTickets()
     let stopRequest = Mutex(false)
@@ -177,6 +179,8 @@ public final class Broker: Sendable {
         clusterAdmin = ClusterAdmin(
             control: control, queries: queries, reporter: reporter, access: accessAdmin)
         coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
+        consumerProtocol = ConsumerProtocolGate(control, view, hasPeers: layout.hasPeers)
+        patterns = PatternMatcher(catalog)
         audit = Audit(logger, topic: AuditTopic(topicAdmin, queries, logger: logger))
         queries.registerCalls()
         peers.register(InviteCall.self) { _ in NoContent() }

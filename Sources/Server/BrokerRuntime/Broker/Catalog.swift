@@ -39,6 +39,7 @@ final class Catalog: Sendable {
         var byID: [TopicID: Entry] = [:]
         /// The keys of ``entries``, ascending.
         var sorted: [String] = []
+        var version: UInt64 = 0
     }
 
     private let state = Mutex(State())
@@ -57,6 +58,12 @@ final class Catalog: Sendable {
     var topics: [TopicDescription] {
         state.withLock { state in state.sorted.compactMap { state.entries[$0]?.description } }
     }
+
+    /// A number that rises whenever a topic is added or removed, or gains partitions.
+    var version: UInt64 { state.withLock { $0.version } }
+
+    /// The names of all topics, ascending.
+    var names: [String] { state.withLock { $0.sorted } }
 
     /// All topics with their partitions, by name.
     var all: [Entry] { state.withLock { state in state.sorted.compactMap { state.entries[$0] } } }
@@ -77,7 +84,7 @@ final class Catalog: Sendable {
 
     func entry(_ id: TopicID) throws(Fault) -> Entry {
         if let entry = self[id] { return entry }
-        throw Fault(.topicNotFound, "there is no topic with the id \(id.text)")
+        throw Fault(.topicNotFound, "topic id \(id.text) does not exist")
     }
 
     func partition(_ topic: String, _ number: Int) throws(Fault) -> Partition {
@@ -117,7 +124,8 @@ final class Catalog: Sendable {
         state.withLock { state in
             for entry in entries {
                 let name = entry.topic.name
-                state.byID[entry.topic.id] = entry
+                let former = state.byID.updateValue(entry, forKey: entry.topic.id)
+                if former?.partitions.count != entry.partitions.count { state.version += 1 }
                 guard state.entries.updateValue(entry, forKey: name) == nil else { continue }
                 state.sorted.insert(name, at: state.sorted.partitionPoint { $0 < name })
             }
@@ -128,6 +136,7 @@ final class Catalog: Sendable {
         state.withLock { state in
             for topic in topics { (state.entries[topic.name], state.byID[topic.id]) = (nil, nil) }
             state.sorted = state.sorted.filter { state.entries[$0] != nil }
+            state.version += 1
         }
     }
 }

@@ -22,7 +22,7 @@ struct GroupDirectory: Sendable {
         queries.peers.register(PositionsCall.self) { call throws(Fault) in
             guard let positions = await groups.positions(ofPart: call.part, ledBy: call.leader)
             else {
-                throw Fault(.notLeader, "server \(view.own) does not coordinate these groups")
+                throw Fault(.notLeader, "server \(view.own) is not the coordinator of these groups")
             }
             return PositionsCall.Response(positions: positions)
         }
@@ -47,6 +47,7 @@ struct GroupDirectory: Sendable {
             clocks: { now in view.read { $0.knownClocks(at: now) } },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },
             remotePositions: { await positions(ofPart: $0) })
+        source.version = { catalog.version }
         source.callServers = { router.send($0, reply: $1) }
         source.allocateProducerID = { router.allocateProducerID(then: $0) }
         groups.start(replicas: queries.replicas, topics: source, areMoving: areMoving)
@@ -74,7 +75,7 @@ struct GroupDirectory: Sendable {
     func coordinators() throws(Fault) -> Set<UInt32> {
         let servers = (0..<GroupsTopic.partitionCount).compactMap(coordinator(ofPart:))
         guard servers.count == GroupsTopic.partitionCount else {
-            throw Fault(.notLeader, "some groups have no coordinator at the moment")
+            throw Fault(.notLeader, "some groups currently have no coordinator")
         }
         return Set(servers)
     }

@@ -4,6 +4,7 @@ internal import ClusterCore
 internal import CommitLog
 internal import Coordinators
 internal import Faults
+internal import GroupCore
 internal import HostCore
 public import Meters
 internal import Records
@@ -117,6 +118,8 @@ extension Broker {
         do throws(Fault) {
             for group in try await groups.listGroups() {
                 page.add(.groupMembers, Double(group.memberCount), [group.id])
+                let isSettled = group.memberCount == 0 || group.state == GroupState.stable.rawValue
+                page.add(.groupRebalancing, isSettled ? 0 : 1, [group.id, group.type])
             }
         } catch {
             // The coordinator is overloaded or stopping; the next scrape has the groups again.

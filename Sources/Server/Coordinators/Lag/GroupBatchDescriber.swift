@@ -137,16 +137,16 @@ private struct GroupBatchDescriber {
 
 extension GroupDescription {
     /// The description of a group, without bounds and lags.
-    fileprivate init(_ id: String, _ overview: GroupOverview, _ commits: [GroupOverview.Commit]) {
+    init(_ id: String, _ overview: GroupOverview, _ commits: [GroupOverview.Commit]) {
         var owners: [OwnedPartition: String] = [:]
         let members = overview.members.map { member in
-            let partitions = member.partitions.map {
-                OwnedPartition(topic: $0.topic, partition: Int($0.partition))
-            }
+            let partitions = Self.owned(member.partitions)
             for partition in partitions { owners[partition] = member.memberID }
             return GroupMemberDescription(
                 id: member.memberID, instanceID: member.instanceID, clientID: member.clientID,
-                clientHost: member.clientHost, partitions: partitions)
+                clientHost: member.clientHost, partitions: partitions, type: member.type.rawValue,
+                epoch: member.epoch,
+                targetPartitions: overview.type == .classic ? nil : Self.owned(member.target))
         }
         let offsets = commits.map { commit in
             let (topic, number) = (commit.partition.topic, Int(commit.partition.partition))
@@ -158,6 +158,11 @@ extension GroupDescription {
         self.init(
             id: id, state: overview.state.rawValue, protocolType: overview.protocolType,
             protocolName: overview.protocolName, generation: overview.generation,
-            members: members, offsets: offsets)
+            members: members, offsets: offsets, type: overview.type.rawValue,
+            assignmentEpoch: overview.assignmentEpoch)
+    }
+
+    private static func owned(_ partitions: [TopicPartition]) -> [OwnedPartition] {
+        partitions.map { OwnedPartition(topic: $0.topic, partition: Int($0.partition)) }
     }
 }

@@ -25,6 +25,13 @@ extension GroupCoordinator {
         return error
     }
 
+    /// Handles a heartbeat of the consumer protocol; the caller has checked the feature level.
+    package func consumerHeartbeat(_ request: ConsumerHeartbeat) async -> ConsumerHeartbeat.Answer {
+        let response = await perform(.consumerHeartbeat(request), of: request.groupID)
+        guard case .consumerHeartbeat(let answer) = response else { mismatch() }
+        return answer
+    }
+
     /// Removes members from a group.
     public func leaveGroup(_ request: LeaveGroup) async -> LeaveGroup.Answer {
         guard
@@ -67,6 +74,16 @@ extension GroupCoordinator {
                 guard case .describeGroups(let answer) = response else { return nil }
                 return answer.groups
             })
+    }
+
+    /// Describes groups of the consumer protocol, in the order of their ids in the request.
+    package func describeConsumerGroups(_ ids: [String]) async -> [DescribeConsumerGroups.Group] {
+        await performEach(ids) { ids in
+            .describeConsumerGroups(DescribeConsumerGroups(groupIDs: ids))
+        } rows: { response in
+            guard case .describeConsumerGroups(let answer) = response else { return nil }
+            return answer.groups
+        }
     }
 
     /// Deletes groups without members; returns once the deletion is durable.

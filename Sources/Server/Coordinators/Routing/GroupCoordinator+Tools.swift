@@ -18,7 +18,7 @@ extension GroupCoordinator {
         return answer.groups.map {
             GroupListing(
                 id: $0.groupID, state: $0.state.rawValue, protocolType: $0.protocolType,
-                memberCount: $0.memberCount)
+                memberCount: $0.memberCount, type: $0.type.rawValue)
         }
     }
 
@@ -29,18 +29,9 @@ extension GroupCoordinator {
         guard let overview = try await overview(of: id) else {
             throw Fault(.groupIDNotFound, group: id)
         }
-        let members = overview.members.map { member in
-            GroupMemberDescription(
-                id: member.memberID, instanceID: member.instanceID, clientID: member.clientID,
-                clientHost: member.clientHost,
-                partitions: member.partitions.map {
-                    OwnedPartition(topic: $0.topic, partition: Int($0.partition))
-                })
-        }
-        return GroupDescription(
-            id: id, state: overview.state.rawValue, protocolType: overview.protocolType,
-            protocolName: overview.protocolName, generation: overview.generation,
-            members: members, offsets: await describe(overview.commits, ownedBy: members))
+        var group = GroupDescription(id, overview, [])
+        group.offsets = await describe(overview.commits, ownedBy: group.members)
+        return group
     }
 
     private func overview(of group: String) async throws(Fault) -> GroupOverview? {
@@ -195,18 +186,18 @@ extension Fault {
     fileprivate init(_ error: GroupError, group: String) {
         switch error {
         case .groupIDNotFound:
-            self.init(.groupNotFound, "there is no group \(group)")
+            self.init(.groupNotFound, "group \(group) does not exist")
         case .invalidGroupID:
-            self.init(.invalidGroup, "a group's id is not empty")
+            self.init(.invalidGroup, "the group id must not be empty")
         case .nonEmptyGroup, .unknownMemberID, .illegalGeneration, .rebalanceInProgress,
             .fencedInstanceID:
-            self.init(.groupNotEmpty, "the group \(group) has members")
+            self.init(.groupNotEmpty, "group \(group) has active members")
         case .notCoordinator:
-            self.init(.notLeader, "another server coordinates the group \(group)")
+            self.init(.notLeader, "this server is not the coordinator of group \(group)")
         case .coordinatorLoadInProgress, .coordinatorNotAvailable:
-            self.init(.overloaded, "the groups cannot be asked now")
+            self.init(.overloaded, "the group coordinator is not available")
         default:
-            self.init(.invalidGroup, "the group \(group) refuses: \(error)")
+            self.init(.invalidGroup, "the request for group \(group) was rejected: \(error)")
         }
     }
 }

@@ -166,7 +166,7 @@ public final class GroupCoordinator: Sendable {
         guard areMoving else { return }
         guard let context else { throw .stopping }
         try GroupMove(replicas: context.replicas, settings: settings.groups).run(to: partitions)
-        logger.notice("moved the consumer groups of this server to its cluster")
+        logger.notice("migrated this server's consumer groups to the cluster")
         state.withLock { $0.areMoving = false }
         startLed()
     }
@@ -190,7 +190,7 @@ public final class GroupCoordinator: Sendable {
     }
 
     /// Whether this server still coordinates a group, or never did.
-    func confirmCoordinator(of group: String) async -> Bool {
+    package func confirmCoordinator(of group: String) async -> Bool {
         let part = layout.part(of: group)
         let partition = state.withLock { $0.led[part]?.place.sharedPartition }
         do throws(Fault) {

@@ -5,28 +5,36 @@ public import Records
 /// A group in a list.
 public struct GroupListing: Sendable, Equatable {
     public var id: String
-    /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`, as Kafka says.
+    /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Assigning`, `Reconciling`, `Stable` or
+    /// `Dead`, as in Kafka.
     public var state: String
     /// The protocol type: `consumer` for consumers, empty for a group that only has offsets.
     public var protocolType: String
     public var memberCount: Int
+    /// The rebalance protocol: `classic` or `consumer`.
+    public var type = "classic"
 }
 
 /// A group as users see it.
 public struct GroupDescription: Sendable, Equatable {
     public var id: String
-    /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable` or `Dead`, as Kafka says.
+    /// `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Assigning`, `Reconciling`, `Stable` or
+    /// `Dead`, as in Kafka.
     public var state: String
     /// The protocol type: `consumer` for consumers.
     public var protocolType: String
     /// The assignor that the members agreed on, or empty.
     public var protocolName: String
-    /// Counts the rebalances.
+    /// The generation of a classic group, or the group epoch.
     public var generation: Int32
     /// Sorted by member id.
     public var members: [GroupMemberDescription]
     /// Committed offsets and their lag, by topic and partition.
     public var offsets: [GroupOffsetDescription]
+    /// The rebalance protocol: `classic` or `consumer`.
+    public var type = "classic"
+    /// The group epoch of the target assignment; `nil` in a classic group.
+    public var assignmentEpoch: Int32?
 }
 
 /// A member of a group as users see it.
@@ -41,6 +49,12 @@ public struct GroupMemberDescription: Sendable, Equatable {
     ///
     /// Empty if the group's protocol type is not `consumer`.
     public var partitions: [OwnedPartition]
+    /// The rebalance protocol: `classic` or `consumer`.
+    public var type = "classic"
+    /// The member epoch; `nil` in a classic group.
+    public var epoch: Int32?
+    /// The member's target assignment; `nil` in a classic group.
+    public var targetPartitions: [OwnedPartition]?
 }
 
 /// A partition that a member owns.

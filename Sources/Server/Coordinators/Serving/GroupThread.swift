@@ -26,6 +26,8 @@ struct GroupThread {
     private var unsent: [(batch: BatchBuffer, id: BatchID)] = []
     private var answers: [RequestID: @Sendable (JointCore.Response?) -> Void] = [:]
     private var effects: [JointNode.Effect] = []
+    /// The version of the topics that the node has; `nil` unless the log was loaded.
+    private var topicsVersion: UInt64?
 
     /// The longest wait for a command, in milliseconds.
     private static let waitMax: Int64 = 60_000
@@ -75,11 +77,12 @@ struct GroupThread {
                 hasTopic: coordinator.topics.topicIDs.contains, into: &effects)
             coordinator.endLoading(succeeded: true)
             performEffects()
+            passTopics(isConfirmed: false)
         } catch {
             node.abortReplay(because: error)
             coordinator.endLoading(succeeded: false)
             logger.critical(
-                "the groups cannot be read; nobody can be a member of one",
+                "cannot load consumer groups; consumers cannot join them",
                 metadata: ["error": "\(error.message)", "err_code": "\(error.code.text)"])
         }
     }
@@ -89,14 +92,28 @@ struct GroupThread {
     private mutating func carryOut(_ command: PartitionCoordinator.Command) {
         switch command {
         case .request(let id, let request, let answer):
+            if case .group(let own) = request, own.dependsOnTopics { refreshTopics() }
             answers[id] = answer
             receive(.request(id, request))
         case .inspect(let body):
             if case .failed(let fault) = node.phase { return body(.failure(fault)) }
             body(.success(node.core))
         case .created(let result): endCreation(result)
+        case .topicsConfirmed: passTopics(isConfirmed: true)
         case .input(let input): receive(input)
         }
+    }
+
+    /// Passes the topics if they have changed; a coordinator without members never needs to.
+    private mutating func refreshTopics() {
+        guard let known = topicsVersion, known != coordinator.topics.version() else { return }
+        passTopics(isConfirmed: false)
+    }
+
+    private mutating func passTopics(isConfirmed: Bool) {
+        // Read the version first, so that a concurrent change causes another refresh.
+        topicsVersion = coordinator.topics.version()
+        receive(.topics(coordinator.topics.assignable, isConfirmed: isConfirmed))
     }
 
     private mutating func receive(_ input: JointNode.Input) {
@@ -119,10 +136,10 @@ struct GroupThread {
                 observation.log(to: logger)
                 coordinator.counters.count(observation)
             case .appendFailed(let fault):
-                logger.warning("facts of groups were not stored", metadata: ["error": "\(fault)"])
+                logger.warning("cannot append to the group log", metadata: ["error": "\(fault)"])
             case .snapshotFailed(let fault):
                 logger.warning(
-                    "the state of the groups could not be written anew; old states are kept meanwhile",
+                    "cannot write a group snapshot; keeping older state",
                     metadata: ["error": "\(fault)"])
             }
         }
@@ -168,8 +185,18 @@ struct GroupThread {
         log?.deleteRecords(before: offset) { [logger] result in
             guard case .failure(let fault) = result else { return }
             logger.warning(
-                "old states of groups are kept; the next snapshot tries again",
+                "cannot delete old group state; retrying at the next snapshot",
                 metadata: ["error": "\(fault)"])
+        }
+    }
+}
+
+extension GroupRequest {
+    /// Whether the response can reflect an assignment that the coordinator computes.
+    fileprivate var dependsOnTopics: Bool {
+        switch self {
+        case .consumerHeartbeat, .describeConsumerGroups, .joinGroup, .heartbeat: true
+        default: false
         }
     }
 }

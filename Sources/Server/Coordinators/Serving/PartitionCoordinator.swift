@@ -34,6 +34,8 @@ final class PartitionCoordinator: Sendable {
         case inspect(@Sendable (Result<JointCore, Fault>) -> Void)
         /// The log was created, or creating it failed.
         case created(Result<Partition, Fault>)
+        /// This server knows every change of topics that preceded the loading of the log.
+        case topicsConfirmed
         /// An input without a callback.
         case input(JointNode.Input)
     }
@@ -117,7 +119,7 @@ final class PartitionCoordinator: Sendable {
             switch command {
             case .request(_, _, let answer): answer(nil)
             case .inspect(let body): body(.failure(.stopping))
-            case .created, .input: break
+            case .created, .topicsConfirmed, .input: break
             }
         }
     }
@@ -169,6 +171,8 @@ final class PartitionCoordinator: Sendable {
     func topicDeleted(_ id: UInt128) { queue.push(.input(.topicDeleted(id))) }
 
     /// Deletes the offsets of topics that this server does not know, unless these are merely new.
+    ///
+    /// The same check of the metadata lets groups revoke the partitions of missing topics.
     @discardableResult
     func deleteOffsets(ofUnknown unknown: [UInt128]) -> Task<Void, Never> {
         // Unstructured: the coordinator serves meanwhile.
@@ -179,6 +183,7 @@ final class PartitionCoordinator: Sendable {
                     try await topics.catchUp()
                     let known = topics.topicIDs
                     for id in unknown where !known.contains(id) { topicDeleted(id) }
+                    queue.push(.topicsConfirmed)
                     return
                 } catch {
                     // The cluster has no controller. The task is never cancelled.

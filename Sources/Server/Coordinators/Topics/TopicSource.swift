@@ -2,6 +2,7 @@
 
 package import ClusterCore
 package import Faults
+internal import GroupCore
 package import PartitionRuntime
 package import Records
 package import Replication
@@ -36,6 +37,8 @@ package struct TopicSource: Sendable {
     /// the partitions that this server leads; `nil` if there is none, or it does not answer.
     let remotePositions: @Sendable (_ part: Int) async -> [GroupPosition]?
 
+    /// A number that rises whenever a topic is created or deleted, or gains partitions.
+    package var version: @Sendable () -> UInt64 = { 0 }
     /// Makes calls about transactions, at whichever servers they are meant for.
     package var callServers: TransactionCaller = ReplicaHooks().callCoordinators
     /// Allocates the id of a transactional producer; `nil` if that is not possible now.
@@ -72,6 +75,14 @@ package struct TopicSource: Sendable {
     /// A partition of the topic with a name.
     package func findPartition(_ number: Int, of name: String) throws(Fault) -> Partition {
         try partition(try topic(name).topicID, number)
+    }
+
+    /// All topics that this server knows, as the input of assignors.
+    var assignable: GroupTopics {
+        GroupTopics(
+            topics().map {
+                GroupTopic(id: $0.topicID.number, name: $0.name, partitionCount: $0.partitionCount)
+            })
     }
 
     /// The ids of all topics that this server knows.

@@ -8,14 +8,17 @@ Of each message and version there are two: one in which every field has a value 
 in which as much as can be is null or empty.
 """
 
+import dataclasses
 import datetime
 import importlib
 import io
+import itertools
 import pathlib
 import pkgutil
 import random
 import re
 import textwrap
+import typing
 import uuid
 
 import kafka.protocol
@@ -169,24 +172,58 @@ def check_with_kio(key, version, kind, encoded):
     assert size == len(encoded) and again.getvalue() == encoded, (key, version, kind)
 
 
-def unregister_broker():
-    """The blocks of the one request that kafka-python does not know, written by kio."""
-    request, response = kio.index.load_request_schema(64, 0), kio.index.load_response_schema(64, 0)
-    messages = {
-        "request 0 full": (request(broker_id=7), "{brokerId: 7}"),
-        "request 0 least": (request(broker_id=0), "{}"),
-        "response 0 full": (
-            response(throttle_time=datetime.timedelta(seconds=2), error_code=ErrorCode(102),
-                     error_message="gone"),
-            '{throttleTimeMs: 2000, errorCode: 102, errorMessage: "gone"}'),
-        "response 0 least": (
-            response(throttle_time=datetime.timedelta(), error_code=ErrorCode(0),
-                     error_message=None), "{errorMessage: null}"),
-    }
-    for title, (value, shown) in messages.items():
+class KioMaker(Maker):
+    """Makes the messages that kafka-python does not know, from kio's data classes."""
+
+    EMPTY = {"0", '""', "false", "[]", "{}", "0" * 32}
+
+    def element(self, field, kind, name):
+        if dataclasses.is_dataclass(kind):
+            return self.entity(kind)
+        wire = field.metadata["kafka_type"]
+        if wire == "error_code":
+            value, text = self.simple("int16", "ErrorCode")
+            return ErrorCode(value), text
+        if wire == "timedelta_i32":
+            value, text = self.simple("int16", name)
+            return datetime.timedelta(milliseconds=value), text
+        return self.simple(wire, name)
+
+    def entity(self, schema):
+        values, texts = {}, []
+        for field in dataclasses.fields(schema):
+            name = re.sub("_(.)", lambda found: found[1].upper(), field.name)
+            name += "Ms" * (field.metadata.get("kafka_type") == "timedelta_i32")
+            is_nullable = type(None) in typing.get_args(field.type)
+            kind = typing.get_args(field.type)[0] if is_nullable else field.type
+            if is_nullable and not self.is_full:
+                value, text = None, "null"
+            elif typing.get_origin(kind) is tuple:
+                items = [self.element(field, typing.get_args(kind)[0], name)
+                         for _ in range(2 * self.is_full)]
+                value, text = tuple(i[0] for i in items), f"[{', '.join(i[1] for i in items)}]"
+            else:
+                value, text = self.element(field, kind, name)
+            values[field.name] = value
+            if field.default is not dataclasses.MISSING:
+                is_default = value == field.default
+            else:
+                # kio omits the default of nullable arrays of structures, which is null.
+                is_default = text in self.EMPTY or (value is None and kind is not str)
+            if not is_default:
+                texts.append(f"{name}: {text}")
+        return schema(**values), "{" + ", ".join(texts) + "}"
+
+
+def blocks_by_kio(key, versions):
+    for kind, version, is_full in itertools.product(
+            ("request", "response"), versions, (True, False)):
+        schema = getattr(kio.index, f"load_{kind}_schema")(key, version)
+        value, shown = KioMaker(schema, version, is_full).entity(schema)
         encoded = io.BytesIO()
-        kio.serial.entity_writer(type(value))(encoded, value)
-        yield f"{title}\n{shown}\n{encoded.getvalue().hex()}\n"
+        kio.serial.entity_writer(schema)(encoded, value)
+        title = f"{kind} {version} {'full' if is_full else 'least'}"
+        yield "\n".join([title, shown, *textwrap.wrap(encoded.getvalue().hex(), 96)]) + "\n"
 
 
 def main():
@@ -195,8 +232,9 @@ def main():
         text = path.read_text()
         api, key = re.search(r"^api (\w+) (\d+)$", text, re.M).groups()
         first, _, last = re.search(r"^versions ([\d-]+)$", text, re.M)[1].partition("-")
-        if api == "UnregisterBroker":
-            (HERE / f"{api}.txt").write_text("\n".join(unregister_broker()))
+        if f"{api}Request" not in classes:
+            versions = range(int(first), int(last or first) + 1)
+            (HERE / f"{api}.txt").write_text("\n".join(blocks_by_kio(int(key), versions)))
             continue
         blocks = []
         for kind in ("request", "response"):

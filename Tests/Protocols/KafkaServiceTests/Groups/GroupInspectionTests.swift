@@ -37,7 +37,7 @@ struct GroupInspectionTests {
             let asked: DescribeGroupsResponse = try await fixture.base.call(
                 request, version: version
             ) { $0.describeGroups }
-            #expect(asked.groups[1].authorizedOperations == 328)
+            #expect(asked.groups[1].authorizedOperations == 3400)
         }
         await fixture.close()
     }

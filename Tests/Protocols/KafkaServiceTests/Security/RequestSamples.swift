@@ -26,6 +26,8 @@ enum RequestSamples {
         case .offsetCommit, .offsetFetch, .findCoordinator, .joinGroup, .heartbeat, .leaveGroup,
             .syncGroup, .describeGroups, .listGroups, .deleteGroups, .offsetDelete:
             try await askForGroup(key, &session)
+        case .consumerGroupHeartbeat, .consumerGroupDescribe:
+            try await askForConsumerGroup(key, &session)
         case .createTopics, .deleteTopics, .deleteRecords, .createPartitions, .describeConfigs,
             .alterConfigs, .incrementalAlterConfigs, .describeTopicPartitions:
             try await askForTopic(key, &session)
@@ -292,6 +294,26 @@ enum RequestSamples {
 
 // Consumer groups.
 extension RequestSamples {
+    private static func askForConsumerGroup(
+        _ key: ApiKey, _ session: inout Session
+    ) async throws -> KafkaErrorCode {
+        guard key == .consumerGroupHeartbeat else {
+            var request = ConsumerGroupDescribeRequest()
+            request.groupIds = [group]
+            return try await ask(key, &session, request) {
+                (response: ConsumerGroupDescribeResponse) in response.groups.first?.errorCode
+            }
+        }
+        var request = ConsumerGroupHeartbeatRequest()
+        request.groupId = group
+        request.memberId = "member"
+        request.rebalanceTimeoutMs = 10_000
+        request.subscribedTopicNames = [topic]
+        return try await ask(key, &session, request) {
+            (response: ConsumerGroupHeartbeatResponse) in response.errorCode
+        }
+    }
+
     private static func askForGroup(
         _ key: ApiKey, _ session: inout Session
     ) async throws -> KafkaErrorCode {

@@ -57,6 +57,8 @@ struct RightsTests {
         case .alterConfigs, .incrementalAlterConfigs: [.topic(.alterConfigs)]
         case .joinGroup, .heartbeat, .leaveGroup, .syncGroup: [.group(.read)]
         case .findCoordinator, .describeGroups, .listGroups: [.group(.describe)]
+        case .consumerGroupHeartbeat: [.group(.read), .topic(.describe)]
+        case .consumerGroupDescribe: [.group(.describe)]
         case .deleteGroups: [.group(.delete)]
         case .offsetCommit: [.group(.read), .topic(.read)]
         case .offsetFetch: [.group(.describe), .topic(.describe)]
