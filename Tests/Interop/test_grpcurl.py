@@ -21,7 +21,8 @@ METHODS = {
         "CreateTopic", "ListTopics", "DescribeTopic", "ConfigureTopic", "DeleteTopic",
         "DeleteRecords", "GetTopicDefaults", "ConfigureTopicDefaults"},
     "cordwood.v1.GroupService": {
-        "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup"},
+        "ListGroups", "DescribeGroup", "ResetOffsets", "DeleteOffsets", "DeleteGroup",
+        "GetGroupSettings", "ConfigureGroup", "Heartbeat", "CommitOffsets", "FetchOffsets"},
     "cordwood.v1.ClusterService": {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
         "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions"},
