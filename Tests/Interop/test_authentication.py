@@ -218,8 +218,9 @@ def test_the_command_line_logs_in(required, binary, tmp_path):
     assert run(CORDWOOD_CLIENT_USER="alice", CORDWOOD_CLIENT_PASSWORD=PASSWORD) == "one\n"
     assert run("--auth-user", "alice", CORDWOOD_CLIENT_PASSWORD_FILE=str(password)) == "one\n"
     assert run(XDG_CONFIG_HOME=str(tmp_path)) == "one\n"
-    assert "password is wrong" in run(XDG_CONFIG_HOME=str(tmp_path), CORDWOOD_CLIENT_PASSWORD="x")
-    assert "no password is given" in run("--auth-user", "bob", XDG_CONFIG_HOME=str(tmp_path))
+    assert "invalid user name or password" in run(
+        XDG_CONFIG_HOME=str(tmp_path), CORDWOOD_CLIENT_PASSWORD="x")
+    assert "no password specified" in run("--auth-user", "bob", XDG_CONFIG_HOME=str(tmp_path))
     assert "without a user" in run("--auth-password-file", password)
     assert "cannot read" in run("--auth-user", "alice", "--auth-password-file", tmp_path / "none")
 
@@ -255,7 +256,7 @@ def test_optional_tls_takes_no_password_in_plaintext_from_the_network(binary, tm
         result = subprocess.run(
             [binary, "topic", "list", "--server", server.address], capture_output=True, text=True,
             timeout=SECONDS, env=environment({"client.user": "alice", "client.password": PASSWORD}))
-        assert result.returncode != 0 and "a password is not sent" in result.stderr
+        assert result.returncode != 0 and "refusing to send a password" in result.stderr
 
 
 def test_required_authentication_refuses_an_open_kafka_port(binary, tmp_path):

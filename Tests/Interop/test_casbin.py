@@ -80,10 +80,10 @@ def test_random_policies_are_judged_like_casbin_does(server, cordwood, files):
     for _ in range(3):
         lines = {f"p, {generator.choice(users)}, {generator.choice(topics)}, "
                  f"{generator.choice(list(ACTIONS))}\n" for _ in range(5)}
-        logged = server.log().count("new access rules decide")
+        logged = server.log().count("access rules reloaded")
         files[1].write_text("".join(sorted(lines)))
         server.process.send_signal(signal.SIGHUP)
-        eventually(lambda: server.log().count("new access rules decide") > logged, 60)
+        eventually(lambda: server.log().count("access rules reloaded") > logged, 60)
         judge = casbin.Enforcer(*map(str, files))
         for user in users:
             for action, operation in ACTIONS.items():
@@ -99,10 +99,10 @@ def test_random_policies_are_judged_like_casbin_does(server, cordwood, files):
 
 def test_the_policy_is_csv_and_ignored_deny_lines_are_reported(server, cordwood, files):
     def reload(model):
-        logged = server.log().count("new access rules decide")
+        logged = server.log().count("access rules reloaded")
         files[0].write_text(model)
         server.process.send_signal(signal.SIGHUP)
-        eventually(lambda: server.log().count("new access rules decide") > logged, 60)
+        eventually(lambda: server.log().count("access rules reloaded") > logged, 60)
 
     users = ["bob", "eve", "Doe, Jane", "ann"]
     policy = "".join(f'p, "{user}", *, produce, allow\n' for user in users)

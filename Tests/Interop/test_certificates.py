@@ -94,7 +94,7 @@ def test_check_says_what_clients_would_refuse(cert, tls_server):
         thread.start()
         result = cert("check", f"127.0.0.1:{port}", status=1)
         thread.join()
-    assert "does not speak TLS" in result.stderr
+    assert "does not accept TLS" in result.stderr
 
 
 def test_keys_are_private_and_nothing_is_overwritten(cert):
@@ -114,7 +114,7 @@ def test_commands_work_inside_the_folder_and_save_keeps_a_certificate(binary, ce
 
     file = cert.folder / "orders-client.pem"
     before = file.read_bytes()
-    assert "exists already" in run("orders", "--save", "--days", "7").stderr
+    assert "already exists" in run("orders", "--save", "--days", "7").stderr
     assert run("orders", "--save").returncode == 0
     assert str(file) in (tmp_path / "cordwood/client.yaml").read_text()
     assert file.read_bytes() == before

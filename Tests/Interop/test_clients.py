@@ -97,7 +97,7 @@ def test_refused_clients_have_the_reason(server, authority):
     producer.poll(0)
     refused = eventually(lambda: [
         row for row in clients(server, "--refused")
-        if row["reason"] == "the client showed no certificate"], SECONDS, "a refusal")
+        if row["reason"] == "the client presented no certificate"], SECONDS, "a refusal")
     assert refused[0]["host"] == "127.0.0.1" and refused[0]["count"] >= 1
     producer.purge()
 

@@ -53,7 +53,7 @@ def test_with_one_expected_server_only_the_seed_founds(make):
     servers = [make(name) for name in ("one", "two", "three")]
     seed(servers, servers[:1], **{"cluster.expect": 1})
     servers[1].launch()
-    eventually(lambda: "no seed itself" in servers[1].log(), SECONDS, "that it waits for the seed")
+    eventually(lambda: "is not a seed" in servers[1].log(), SECONDS, "that it waits for the seed")
     for server in (servers[0], servers[2]):
         server.launch()
     for server in servers:
@@ -68,13 +68,13 @@ def test_an_unused_server_joins_the_cluster_of_its_seeds(make, way):
     seed([second], [first])
     second.start()
     wait_until_whole(second, 2)
-    assert "begins as a new one" in second.log()
+    assert "reinitializing it" in second.log()
     assert values(second, "orders") == ["kept"]
     # As a member, it is no longer unused.
     second.crash()
     second.start()
     wait_until_whole(first, 2)
-    assert "begins as a new one" not in second.log()
+    assert "reinitializing it" not in second.log()
 
 
 @pytest.mark.parametrize("way", ["standalone", "founder"])

@@ -86,7 +86,7 @@ def test_the_last_server_takes_the_cluster_on(binary, tmp_path):
             told = run(binary, first, "cluster", "recover")
             return "cordwood cluster recover 2 3 --yes" in told.stdout and told
         told = eventually(known, SECONDS, "that the first server misses the others")
-        assert "orders-0: goes on from server 1" in told.stdout, told.stdout
+        assert "orders-0: resumes from server 1" in told.stdout, told.stdout
         assert not (first.data / "cluster.lost").exists()
         part = run(binary, first, "cluster", "recover", "server-2", "--yes")
         assert part.returncode != 0 and "server 3 (server-3) is down as well" in part.stderr
@@ -105,7 +105,7 @@ def test_the_last_server_takes_the_cluster_on(binary, tmp_path):
         lost.settings["gossip.seeds"] = first.gossip
         lost.launch()
         assert lost.wait(SECONDS) != 0
-        assert "given up as lost" in lost.log()
+        assert "declared lost" in lost.log()
         assert (lost.data / "cluster.id").exists()
 
         # Empty servers join, and get replicas.
@@ -158,7 +158,7 @@ def test_an_old_copy_of_a_data_directory_never_comes_back(binary, tmp_path):
         for _ in range(4):
             third.launch()
             assert third.wait(SECONDS) != 0, third.log()
-            assert "runs on an old copy" in third.log(), third.log()
+            assert "running on an old copy" in third.log(), third.log()
             assert "empty data directory" in third.log(), third.log()
         status = json.loads(run(binary, first, "cluster", "status", "-o", "json").stdout)
         assert "old-copy" in [problem["kind"] for problem in status["problems"]], status

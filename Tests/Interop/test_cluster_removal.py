@@ -28,7 +28,7 @@ def test_the_founder_is_drained_and_removed_without_loss(binary, tmp_path):
         producer.wait_for_more()
         # Three servers would be left.
         assert run("topic", "config", topic, "--set", "replicas=4").returncode == 0
-        assert "orders is to have 4 replicas" in run("cluster", "drain", "server-1").stderr
+        assert "orders requires 4 replicas" in run("cluster", "drain", "server-1").stderr
         early = run("cluster", "remove", "server-1", "--yes")
         assert early.returncode != 0 and "CW-1001" in early.stderr, early.stderr
 

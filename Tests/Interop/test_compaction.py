@@ -150,7 +150,7 @@ def test_consume_latest_prints_the_last_value_of_each_key(server):
     Confluent().write(server, topic, [*records("a=1", "b=1", "c=1", "a=2", "b="), keyless])
     assert server.command("consume", topic, "--latest", "-f", "%k=%v ") == "c=1 a=2 "
     assert server.command("consume", topic, "--latest", "--key", "a", "--key", "b") == "2\n"
-    with pytest.raises(AssertionError, match="take more than 200 bytes"):
+    with pytest.raises(AssertionError, match="exceed 200 bytes"):
         server.command("consume", topic, "--latest", "--memory", "200")
 
 

@@ -74,7 +74,7 @@ def test_an_emptied_seed_founds_no_cluster_beside_a_silent_survivor(new_server, 
     seed.launch()
     logs(seed, "all.test (gossip.discover) to resolve")
     (tmp_path / "hosts").write_text("".join(f"{host} all.test\n" for host in hosts))
-    logs(seed, f"no answer from {hosts[1]}:7946")
+    logs(seed, f"no response from {hosts[1]}:7946")
     other.start()
     assert cluster_id(seed.wait_until_ready()) == cluster_id(other)
 
@@ -82,9 +82,9 @@ def test_an_emptied_seed_founds_no_cluster_beside_a_silent_survivor(new_server, 
     seed.kill()
     shutil.rmtree(seed.data)
     seed.launch()
-    logs(seed, f"no answer from {hosts[1]}:7946")
+    logs(seed, f"no response from {hosts[1]}:7946")
     other.process.send_signal(signal.SIGCONT)
-    logs(seed, "its admission by server 2")
+    logs(seed, "admission by server 2")
     assert not (seed.data / "cluster.id").exists()
 
 

@@ -59,7 +59,7 @@ def test_a_volume_mounted_over_the_data_is_noticed(make_server, make_volume):
     client.produce("logs", [b"seen"])
     make_volume("late/data", "size=2g")
     error = eventually(lambda: refusal(client.produce, "logs", [b"lost"]), 20, "a refusal")
-    assert "is no longer" in error.details() or "it is gone" in error.details()
+    assert "is no longer" in error.details() or "removed or replaced" in error.details()
     assert list(server.data.iterdir()) == []
     assert server.stop() == 0
     assert list(server.data.iterdir()) == []
@@ -102,4 +102,4 @@ def test_a_start_with_too_few_open_files_says_how_many_it_needs(binary, tmp_path
         ["prlimit", "--nofile=32", binary, "serve"], capture_output=True, text=True, timeout=20,
         env=environment({"data_dir": tmp_path / "data", "gossip.bind": "none"}))
     assert result.returncode > 0, result.stderr
-    assert "needs 128 open files" in result.stderr and "ulimit -n" in result.stderr
+    assert "at least 128 open files" in result.stderr and "ulimit -n" in result.stderr

@@ -84,7 +84,7 @@ def test_a_missing_seed_is_waited_for_and_named(binary, tmp_path):
         first, second, third = template.servers
         first.launch()
         second.launch()
-        missing = f"{third.settings['gossip.bind']} has not answered"
+        missing = f"{third.settings['gossip.bind']} has not responded"
 
         def waits():
             report = template.status(0)

@@ -8,7 +8,7 @@ from test_remedies import SECONDS, site  # noqa: F401
 from test_remedies_replicas import create, produce
 
 GUARDED = {"shutdown.wait": "1h"}
-SAFE = "the stop begins: no majority depends on this server"
+SAFE = "shutting down: no majority depends on this server"
 
 
 def logs(server, text):
@@ -35,11 +35,11 @@ def test_servers_that_are_signalled_together_take_turns(site):
 
     # The last two need each other, but there is no cluster left to wait for.
     early.process.terminate()
-    logs(early, "the stop waits")
+    logs(early, "shutdown delayed")
     third.process.terminate()
     for server in (early, third):
         assert server.wait(SECONDS) == 0, server.log()
-        assert "the stop begins: no connected server stays" in server.log()
+        assert "shutting down: no connected server remains" in server.log()
 
 
 def test_a_second_signal_and_the_limit_end_the_wait(site):
@@ -49,7 +49,7 @@ def test_a_second_signal_and_the_limit_end_the_wait(site):
     second.process.terminate()
     logs(second, "server 3 is down")
     assert second.stop(SECONDS) == 0, second.log()
-    assert "the stop begins: the wait was interrupted" in second.log()
+    assert "shutting down: the wait was interrupted" in second.log()
 
     # The wait is longer than shutdown.grace, which must begin afterwards.
     second.settings["shutdown.wait"] = "11s"
@@ -64,4 +64,4 @@ def test_a_server_without_a_cluster_does_not_wait(site):
     alone = site.make(GUARDED)
     del alone.settings["listen.peers.address"]
     assert alone.start().stop(SECONDS) == 0
-    assert "the stop " not in alone.log()
+    assert "shutting down:" not in alone.log() and "shutdown delayed" not in alone.log()

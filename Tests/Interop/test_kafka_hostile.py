@@ -89,9 +89,9 @@ def send_and_be_closed(server, data):
 
 def test_the_log_says_why_a_connection_was_closed(make_server):
     """Of a few; of many in a short time it says how many more there were."""
-    reasons = {"TLS": "TLS", "HTTP": "HTTP", "length -1": "-1 bytes",
-               "length 2147483647": "2147483647 bytes", "unknown key": "999",
-               "version too new": "Fetch version 99", "truncated body": "cut short",
+    reasons = {"TLS": "TLS", "HTTP": "HTTP", "length -1": "size -1",
+               "length 2147483647": "size 2147483647", "unknown key": "999",
+               "version too new": "Fetch version 99", "truncated body": "truncated",
                "count of a billion": "1000000000"}
     server = make_server()
     for name in reasons:

@@ -28,7 +28,7 @@ def test_connections_that_do_nothing_are_closed_and_those_that_wait_are_not(make
     assert waiting.says_nothing(1)
     Client(server.channel()).produce("waiting", [b"x"])
     assert fetched(waiting.receive(request, number)).records
-    assert "has not come in full" in server.log()
+    assert "incomplete request" in server.log()
     for wire in (silent, half, idle, waiting):
         wire.socket.close()
 

@@ -244,7 +244,7 @@ def test_a_standalone_server_advertises_limits_and_reloads_its_listener(make_ser
         before = len(server.log())
         file.write_text(text)
         server.process.send_signal(signal.SIGHUP)
-        eventually(lambda: "the settings are reloaded" in server.log()[before:], what="the reload")
+        eventually(lambda: "settings reloaded" in server.log()[before:], what="the reload")
 
     assert (brokers(listener), brokers(server)) == ({"out.example:1"}, {server.kafka})
     reload(f"{KEY}.sasl.mechanisms: PLAIN")

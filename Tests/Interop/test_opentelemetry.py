@@ -84,7 +84,7 @@ def test_a_grpc_endpoint_without_a_scheme_is_plaintext_only_on_request(run_with)
     with Collector() as collector:
         warnings = run_with(EXPORTER_OTLP_PROTOCOL="grpc",
                             EXPORTER_OTLP_ENDPOINT=f"127.0.0.1:{collector.grpc_port}")
-        assert any("spans are lost" in text for text in warnings)
+        assert any("cannot export spans" in text for text in warnings)
         assert not collector.spans
         assert not variables_in(run_with(EXPORTER_OTLP_INSECURE="true"))
         assert collector.named(CREATE) and not collector.faults
@@ -120,7 +120,7 @@ def test_the_collectors_certificate_is_verified_against_its_address(
             "telemetry.otlp.endpoint": collector.endpoint(protocol),
             "telemetry.otlp.protocol": protocol, "telemetry.otlp.ca": trusted.certificate})
         assert bool(collector.named(CREATE)) == arrives
-        assert any("spans are lost" in text for text in warnings) != arrives
+        assert any("cannot export spans" in text for text in warnings) != arrives
 
 
 def test_a_grpc_endpoint_without_a_scheme_uses_tls_and_needs_its_ca(run_with, authority, tmp_path):

@@ -171,7 +171,7 @@ def test_checks_of_tls_ports_need_no_certificate_and_log_nothing(make_server, tm
     # A client that has begun a handshake is no health check.
     with connect(server, "kafka") as client:
         client.sendall(b"\x16\x03\x01")
-    eventually(lambda: "left during the TLS handshake" in server.log())
+    eventually(lambda: "disconnected during the TLS handshake" in server.log())
     lines = server.log()[before:].splitlines()
     assert len([line for line in lines if "connection" in line or "error" in line]) == 1, lines
 

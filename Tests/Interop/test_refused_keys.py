@@ -124,7 +124,7 @@ def test_the_key_of_a_removed_server_is_refused(binary, tmp_path):
         said = eventually(lambda: next(
             (result.stderr for result in [command("cluster", "remove", "server-4", "--yes")]
              if result.returncode == 0), None), SECONDS, "the removal of the drained server")
-        assert "the key of its certificate is refused" in said
+        assert "its certificate key is now refused" in said
         key = fingerprint(cluster.servers[4].settings["tls.cert"])
         assert key in command("cert", "refused").stdout
         eventually(lambda: "server-4 was refused: its key" in first.log(), SECONDS,

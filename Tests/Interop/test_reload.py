@@ -34,23 +34,23 @@ def test_a_reload_takes_over_what_it_can_and_names_what_needs_a_restart(reloadin
     client = Client(server.channel())
     client.create("kept")
     changed = "log.level: debug\nlimits.connection.per_address: 50\nlimits.streams: 7\n"
-    line = reload(changed, "only a restart")
+    line = reload(changed, "require a restart")
     assert line["need_restart"] == ["limits.streams: 256 → 7"]
     taken = next(line for line in map(json.loads, server.log().splitlines())
-                 if line["msg"] == "the settings are reloaded")
+                 if line["msg"] == "settings reloaded")
     assert [change.split(":")[0] for change in taken["changed"]] == [
         "limits.connection.per_address", "log.level"]
     assert taken["changed"][1] == "log.level: info → debug"
     # The connection goes on, and what was taken over once is no change any more.
     client.produce("kept", [b"x"])
-    assert reload(changed, "are reloaded")["changed"] == []
+    assert reload(changed, "settings reloaded")["changed"] == []
 
 
 def test_a_broken_file_keeps_the_old_settings(reloading):
     server, reload = reloading
-    line = reload("log.level: loud\nlimits.connection.per_address: 50\n", "old ones stay")
+    line = reload("log.level: loud\nlimits.connection.per_address: 50\n", "reload failed")
     assert line["level"] == "error" and "log.level cannot be 'loud'" in line["error"]
-    assert reload("log.level: info\n", "are reloaded")["changed"] == []
+    assert reload("log.level: info\n", "settings reloaded")["changed"] == []
     assert server.is_running()
 
 
@@ -61,7 +61,7 @@ def test_the_limit_of_connections_changes_for_kafka_and_grpc(reloading):
     with Wire(server) as first:
         # The answer shows that the server has counted the connection.
         first.ask(api_versions())
-        reload("limits.connection.per_address: 1\n", "are reloaded")
+        reload("limits.connection.per_address: 1\n", "settings reloaded")
         with Wire(server) as second:
             assert second.is_closed()
         assert first.says_nothing(0.01)

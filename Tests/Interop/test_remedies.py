@@ -140,8 +140,8 @@ def test_settings_that_do_not_work_together_are_corrected(site, tmp_path):
     rules = "Copy the files of auth.casbin.model and auth.casbin.policy to all servers"
     site.expect(
         rules,
-        "Set listen.grpc.advertise of each server to an address that leads only to it.",
-        "Set listen.kafka.address, or listen.kafka.advertise, to an address that clients reach.",
+        "Set listen.grpc.advertise to a unique address on each server.",
+        "Set listen.kafka.address or listen.kafka.advertise to an address that clients can reach.",
         "Set node.rack on all servers, or on none.",
         "Give cluster.replace_after the same value on all servers.",
         "Raise limits.record to 32MiB",
@@ -176,13 +176,13 @@ def test_a_server_without_tls_gets_it_in_the_steps_of_the_guide(site, tmp_path):
     server = site.make({"listen.grpc.address": f"0.0.0.0:{port}", "listen.kafka.address": "none",
                         "listen.grpc.advertise": f"127.0.0.1:{port}",
                         "insecure_allow_plaintext": "true"}).start()
-    site.expect("docs/guides/security.md says how to change to TLS.")
+    site.expect("docs/guides/security.md describes the migration to TLS.")
 
     authority = Authority(tmp_path / "certificates")
     certificate, key = authority.issue("server")
     restart(server, {"tls.cert": certificate, "tls.key": key, "tls.ca": authority.certificate,
                      "tls.mode": "optional"})
-    site.expect("When cordwood clients --plaintext lists none",
+    site.expect("When cordwood clients --plaintext lists only itself",
                 "restart the server with tls.mode required.")
 
     def plaintext_clients():
@@ -255,5 +255,5 @@ def test_a_silent_server_answers_once_its_machine_lets_it_run(site):
         finally:
             second.process.send_signal(signal.SIGCONT)
     site.wait(status_while_frozen, lambda status: printed(
-        status, ["Look at the load and the disk of its machine"]), "a silent server")
+        status, ["Check the load and the disk of its machine"]), "a silent server")
     site.wait_until_solved()

@@ -57,7 +57,7 @@ def test_new_servers_catch_up(site):
     fill(site, first)
     for _ in range(2):
         site.make(THROTTLED).start()
-    site.expect("Wait, and restart no other server: cordwood cluster status --wait")
+    site.expect("Wait, and do not restart any other server: cordwood cluster status --wait")
     site.succeed("cluster", "status", "--wait")
     site.wait_until_solved(servers=3)
 
@@ -66,7 +66,7 @@ def test_a_damaged_replica_is_repaired(site):
     first, _, third = site.start(3, THROTTLED)
     log = fill(site, first)
     shutil.rmtree(log.folder(third.data))
-    site.expect("Wait for the repair from the other replicas", "Wait for their repair")
+    site.expect("Wait for the repair from the other replicas", "Wait for the repair, and")
     site.succeed("cluster", "status", "--wait")
     site.wait_until_solved()
 
@@ -89,7 +89,7 @@ def test_an_election_succeeds(site):
             & {problem["kind"] for problem in later["problems"]}), "new leaders")
         leader.process.send_signal(signal.SIGCONT)
         return " ".join(problem.remedy for problem in status.problems)
-    site.wait(remedies_without_a_leader, lambda text: "Wait some seconds for an election." in text,
+    site.wait(remedies_without_a_leader, lambda text: "few seconds for a leader election." in text,
               "an election")
     site.wait_until_solved()
 
@@ -167,7 +167,7 @@ def test_a_replica_that_contradicts_its_leader_is_moved_away(site):
     # Only an append compares the logs.
     produce(first, log, 1, size=10)
 
-    site.expect("Stop the server, move the replica's folder out of the data directory")
+    site.expect("Stop the server, move the replica's directory out of the data directory")
     assert third.stop(SECONDS) == 0
     kept = folder.rename(third.directory / "kept")
     third.start()
@@ -197,8 +197,8 @@ def start_on_small_disk(site, make_volume):
 
 
 @pytest.mark.parametrize("free, remedy", [
-    (124, "Make room, or shorten the retention of topics."),
-    (60, "lower disk.critical and shorten the retention of topics"),
+    (124, "Free disk space, or shorten topic retention."),
+    (60, "lower disk.critical and shorten topic retention"),
 ], ids=["low", "full"])
 def test_a_shorter_retention_makes_room(site, make_volume, free, remedy):
     server = start_on_small_disk(site, make_volume)
@@ -222,13 +222,13 @@ def test_a_server_catches_up_once_its_disk_has_room(site, make_volume):
     site.wait_until_solved(servers=3)
     log = create(site, first)
     leave_free(third.directory, 100 * MIB)
-    site.expect("Make room")
+    site.expect("Free disk space")
     leave_free(third.directory, 32 * MIB)
-    site.expect("The server then continues by itself.")
+    site.expect("Writes then resume automatically.")
     # A follower copies records until a write fails.
     leave_free(third.directory, 0)
     produce(first, log, 1000, size=10_000)
-    site.expect("Remove the obstacle; the server then catches up by itself.")
+    site.expect("Fix the cause; the server then catches up automatically.")
     (third.directory / "ballast").unlink()
     site.wait_until_solved()
 
@@ -244,7 +244,7 @@ def test_replicas_move_to_another_rack_once_its_server_is_in_use(site, is_upgrad
         site.start(1, {**THROTTLED, "node.rack": rack})
     site.succeed("cluster", "maintenance", 3, "on")
     fill(site, first)
-    site.expect("Replicas move once their servers, and one in another rack, are up and in use")
+    site.expect("Replicas move once their servers and a target server in another rack are up")
     site.succeed("cluster", "maintenance", 3, "off")
     if is_upgraded:
         site.expect("Wait: the controller moves replicas to other racks.")

@@ -26,11 +26,11 @@ def test_maintenance_ends_and_partitions_get_their_replicas(site):
 
     site.succeed("cluster", "maintenance", 3, "on")
     site.succeed("topic", "create", "meanwhile")
-    site.expect("Wait: they get more as soon as three servers take new replicas.")
+    site.expect("Wait: replicas are added as soon as three servers accept new ones.")
     assert third.stop(SECONDS) == 0
-    site.expect("Start it again when the work is done.")
+    site.expect("Start it again when maintenance is complete.")
     third.start()
-    site.expect("When the work is done: cordwood cluster maintenance 3 off")
+    site.expect("When maintenance is complete: cordwood cluster maintenance 3 off")
     site.succeed("cluster", "maintenance", 3, "off")
     site.wait_until_solved()
 
@@ -46,13 +46,13 @@ def test_a_lost_majority_is_started_again_and_admits_a_waiting_server(site):
                 "cluster recover")
     new = site.make()
     new.launch()
-    site.expect("If it goes on waiting, its log says why.")
-    eventually(lambda: "this server waits" in new.log(), SECONDS, "the reason in its log")
+    site.expect("If this persists, check its log.")
+    eventually(lambda: "this server is waiting" in new.log(), SECONDS, "the reason in its log")
     # It has no local socket yet.
     site.wait(lambda: subprocess.run(
         [site.binary, "cluster", "status", "--server", new.settings["listen.grpc.address"]],
         capture_output=True, text=True, timeout=SECONDS, env=environment({})).stdout,
-        lambda text: "Start the servers that are missing" in text, "the new server's own status")
+        lambda text: "Start the missing servers" in text, "the new server's own status")
     for server in others:
         server.start()
     site.wait_until_solved(servers=4)
@@ -62,7 +62,7 @@ def test_a_lost_majority_is_given_up(site):
     _, *others = site.start(3)
     for server in others:
         server.crash()
-    site.expect("If the disks are lost for good: cordwood cluster recover",
+    site.expect("If the disks are permanently lost: cordwood cluster recover",
                 "If its disk is lost: cordwood cluster recover")
     site.wait(lambda: site.run("cluster", "recover").stdout,
               lambda text: "cordwood cluster recover 2 3 --yes" in text, "the next command")
@@ -79,7 +79,7 @@ def test_a_server_is_drained_and_removed(site, is_lost):
         third.crash()
         site.expect("Start it again. If its disk is lost: cordwood cluster drain 3")
     site.succeed("cluster", "drain", 3)
-    site.expect("Other servers take its replicas over." if is_lost
+    site.expect("Its replicas are being reassigned to other servers." if is_lost
                 else "Wait until they have moved to other servers.")
     site.expect("Remove the server: cordwood cluster remove 3")
     site.succeed("cluster", "remove", 3, "--yes")
@@ -99,7 +99,7 @@ def test_an_old_copy_is_replaced(site, has_latest):
     old.rename(third.data)
     third.launch()
     assert third.wait(SECONDS) != 0
-    remedy = "Start it with the latest one. If that is lost, start it with an empty directory"
+    remedy = "Start it with the latest data directory. If that is lost, start it with an empty one"
     site.expect(remedy)
 
     shutil.rmtree(third.data)
@@ -117,7 +117,7 @@ def test_a_server_whose_place_was_taken_is_removed(site):
     third.crash()
     shutil.rmtree(third.data)
     third.launch()
-    site.expect("Wait until server 4 has its replicas.")
+    site.expect("Wait until server 4 has copied its replicas.")
     site.wait_until_solved(servers=3)
 
 
@@ -126,7 +126,7 @@ def test_a_server_that_cannot_be_reached_gets_the_right_address(site):
     # The address belongs to this test, and nothing listens there.
     restart(second, {"listen.peers.advertise": new_addresses()["listen.peers.address"],
                      "listen.peers.address": new_addresses()["listen.peers.address"]})
-    site.expect("check that the servers reach each other's listen.peers.address")
+    site.expect("check that the servers can reach each other's listen.peers.address")
     restart(second, {"listen.peers.advertise": None})
     site.wait_until_solved(servers=2)
 
@@ -138,7 +138,7 @@ def test_a_new_server_gets_a_name_of_its_own(site):
     site.start(2)
     new = site.make({"node.id": "server-2"})
     new.launch()
-    site.expect("Start the new server with a node.id of its own.")
+    site.expect("Start the new server with a unique node.id.")
     new.crash()
     new.settings["node.id"] = "server-3"
     new.start()
@@ -158,8 +158,9 @@ def test_a_server_that_returns_during_a_takeover_is_renamed_or_removed(site, sta
     third.start()
     site.expect("Wait until they have moved to other servers.")
     new.process.send_signal(signal.SIGCONT)
-    site.expect("Restart one of them with a node.id of its own. Server 4 took over the replicas of "
-                "server 3 while that was down: to use it again, cordwood cluster maintenance 3 off")
+    site.expect("Restart one of them with a unique node.id. Server 4 took over the replicas of "
+                "server 3 while it was down; to return it to service: "
+                "cordwood cluster maintenance 3 off")
     site.expect("Remove the server: cordwood cluster remove 3")
     if stays:
         restart(third, {"node.id": "returned"})
@@ -177,7 +178,7 @@ def test_a_server_that_lost_gossip_over_its_name_is_restarted_with_another(site)
     alone = site.make({"node.id": "server-2"})
     del alone.settings["listen.peers.address"]
     alone.start()
-    site.expect("Remove the cause, then restart the server.", at=alone)
+    site.expect("Fix the cause, then restart the server.", at=alone)
     restart(alone, {"node.id": "alone"})
     members = Members(site.binary, alone)
     eventually(lambda: members.status("server-1") == "alive", SECONDS, "that it gossips again")

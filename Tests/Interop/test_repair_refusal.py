@@ -25,7 +25,7 @@ def test_a_server_with_an_only_replica_and_damaged_state_stops_and_moves_nothing
     victim.launch()
     assert victim.wait(2 * SECONDS) > 0, victim.log()
     assert "cordwood cluster" in victim.log()
-    assert "those behind can be read" not in victim.log()
+    assert "onward can be read" not in victim.log()
     assert not list(victim.data.glob("damaged-*"))
 
     # The records are still there once the damage is undone.
@@ -52,7 +52,7 @@ def test_a_server_with_a_wrong_identity_removes_no_replica(unstarted, fault):
         identity.write_text(saved.replace("\n2\n", "\n3\n", 1))
 
     victim.launch()
-    cluster.wait_for(lambda: [] if "asks to join its cluster anew" in victim.log() else [
+    cluster.wait_for(lambda: [] if "requesting to rejoin" in victim.log() else [
         "the server has not noticed the damage"])
     victim.crash()
     assert sorted((victim.data / "partitions").iterdir()) == folders

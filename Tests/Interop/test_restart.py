@@ -67,7 +67,7 @@ def test_the_status_waits_for_a_server_that_restarts(binary, make_server, tmp_pa
                  "--timeout", timeout], stdout=subprocess.PIPE, stderr=output, text=True,
                 env={**environment({}), "CORDWOOD_SERVER": server.address, "NO_COLOR": "1"})
     command = status("10m")
-    eventually(lambda: "waiting: no server answers\n" in said.read_text(), 60, "the first attempt")
+    eventually(lambda: "no server is responding\n" in said.read_text(), 60, "the first attempt")
     server.start()
     assert command.communicate(timeout=60)[0].startswith("healthy: 1 server, ")
     assert command.returncode == 0

@@ -74,17 +74,17 @@ def test_kcat_logs_in(server, mechanism):
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_a_wrong_password_is_told_to_the_client_and_the_reason_to_the_log(server, mechanism):
-    for user, reason in (("bob", "wrong password"), ("eve", "there is no such user")):
+    for user, reason in (("bob", "wrong password"), ("eve", "unknown user")):
         result = KCAT.run(server, "-L", "-m", 10, status=None, *for_kcat(
             options(KCAT, mechanism, user, "wrong")))
         assert result.returncode != 0
-        assert b"wrong user or password" in result.stderr
+        assert b"invalid user name or password" in result.stderr
         eventually(lambda: f"the {mechanism} login of {user} failed: {reason}" in server.log())
 
 
 def test_a_client_without_a_login_is_served_nothing(server):
     assert KCAT.run(server, "-L", "-m", 5, status=None).returncode != 0
-    assert "came from a client that is not logged in" in server.log()
+    assert "from an unauthenticated client" in server.log()
 
 
 def test_users_are_managed_over_the_protocol(server):
@@ -109,7 +109,7 @@ def test_users_are_managed_over_the_protocol(server):
     try:
         removed = [UserScramCredentialDeletion("ann", "SCRAM-SHA-256")]
         assert remover.alter_user_scram_credentials(removed) == {"ann": None}
-        assert "there is no user" in remover.alter_user_scram_credentials(removed)["ann"]
+        assert "unknown user" in remover.alter_user_scram_credentials(removed)["ann"]
     finally:
         remover.close()
     result = KCAT.run(server, "-L", "-m", 10, status=None, *for_kcat(
@@ -134,7 +134,7 @@ def test_logins_over_tls(binary, tmp_path):
 def test_logins_that_end_are_renewed(binary, tmp_path):
     """librdkafka 2.16 logs in again over the same connection, aiokafka over a new one."""
     server = requiring_logins(binary, tmp_path / "server", kafka__sasl__session="5s")
-    late = "came from a client that is not logged in"
+    late = "from an unauthenticated client"
     try:
         for client, is_cut_off in ((CONFLUENT, False), (AIOKAFKA, True)):
             settings = options(client, "SCRAM-SHA-256")

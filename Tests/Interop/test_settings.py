@@ -154,7 +154,8 @@ def test_a_check_warns_of_a_port_in_use_unless_its_own_server_has_it(
     other = run(
         binary, "config", "check", settings=valid | {"data_dir": tmp_path_factory.mktemp("d")}
     )
-    assert other.returncode == 0 and f"{valid['listen.kafka.address']} is taken" in other.stderr
+    assert other.returncode == 0
+    assert f"{valid['listen.kafka.address']} is already in use" in other.stderr
 
 
 def test_a_file_is_read_as_helm_writes_it(binary, tmp_path):

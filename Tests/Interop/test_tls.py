@@ -113,8 +113,8 @@ def test_grpc_with_a_certificate_and_not_without(server, authority, identity):
     for stranger in (channel(server, authority), server.channel()):
         code, *_ = status_of(lambda: Client(stranger).end("of-grpc"))
         assert code == grpc.StatusCode.UNAVAILABLE
-    eventually(lambda: "the client showed no certificate" in server.log())
-    eventually(lambda: "the client does not speak TLS" in server.log())
+    eventually(lambda: "the client presented no certificate" in server.log())
+    eventually(lambda: "the client does not use TLS" in server.log())
 
 
 def test_commands_connect_with_the_saved_certificate(server, authority, tmp_path):
@@ -258,7 +258,7 @@ def test_new_files_are_used_without_a_restart_and_end_old_sessions(
     client.produce("kept", [b"over the old connection"])
     # A key that does not fit changes nothing.
     (authority.folder / "changing-key.pem").write_bytes(key.read_bytes())
-    assert "is not that of the certificate" in reload("the old certificate stays")["error"]
+    assert "does not match the certificate" in reload("the previous certificate")["error"]
     assert "CN = successor" in s_client(server.address, *shown)
 
 
@@ -269,4 +269,4 @@ def test_files_that_cannot_be_used_stop_the_start(binary, authority, tmp_path):
     missing = refusal_of(binary, {**settings, "tls.key": tmp_path / "missing.pem"})
     assert "CW-4004" in missing and "missing.pem cannot be read: No such file" in missing
     other = refusal_of(binary, {**settings, "tls.key": authority.key})
-    assert "CW-4004" in other and "is not that of the certificate" in other
+    assert "CW-4004" in other and "does not match the certificate" in other

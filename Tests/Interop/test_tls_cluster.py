@@ -125,11 +125,11 @@ def test_no_port_takes_plaintext_nor_a_client_between_servers(cluster):
     for server in cluster.servers.values():
         for count, port in enumerate((8400, 9092, 8402), 1):
             send(server, port, request)
-            eventually(lambda: server.log().count("the client does not speak TLS") == count,
+            eventually(lambda: server.log().count("the client does not use TLS") == count,
                        what=f"that port {port} refuses plaintext")
         for identity, reason in ((client, "which is not in tls.servers"),
-                                 (disguised, "its certificate is not for servers"),
-                                 (cluster.old.issue("server"), "an HTTP request came")):
+                                 (disguised, "its certificate is not valid for server authentication"),
+                                 (cluster.old.issue("server"), "received an HTTP request")):
             assert reason not in server.log()
             send(server, 8402, request, identity)
             eventually(lambda: reason in server.log(), what=reason)

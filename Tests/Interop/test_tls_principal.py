@@ -120,6 +120,6 @@ def test_a_certificate_without_a_name_does_not_authenticate_a_kafka_client(make_
                           "auth.required": "true"})
     assert kafka(server, top, top.leaf("/CN=a")).list_topics(timeout=SECONDS).topics
     nameless = kafka(server, top, top.leaf("/CN=a/CN=b"))
-    eventually(lambda: "the certificate has no name" in server.log(), SECONDS, "the refusal")
+    eventually(lambda: "not have exactly one name" in server.log(), SECONDS, "the refusal")
     with pytest.raises(KafkaException):
         nameless.list_topics(timeout=1)

@@ -12,7 +12,7 @@ from chains import EXPIRED, FUTURE, SECONDS, connect, context_of, root
 from cluster import new_addresses
 from server import Server, environment, eventually
 
-ACCEPTED, REFUSED = "use the new TLS files", "the old certificate stays"
+ACCEPTED, REFUSED = "use the new TLS files", "the previous certificate"
 CLIENT_ONLY = {"extendedKeyUsage": "clientAuth"}
 NAME = "/CN=server"
 
@@ -101,9 +101,9 @@ def expired(binary, tmp_path, top):
 @pytest.mark.parametrize(("reason", "issuer", "extensions", "options"), [
     ("has expired", None, {}, {"days": EXPIRED}),
     ("is not valid yet", None, {}, {"days": FUTURE}),
-    ("is not for servers", None, CLIENT_ONLY, {}),
+    ("is not valid for server authentication", None, CLIENT_ONLY, {}),
     ("which has expired", {"days": EXPIRED}, {}, {}),
-    ("which is not for servers", {"extensions": CLIENT_ONLY}, {}, {}),
+    ("which is not valid for server authentication", {"extensions": CLIENT_ONLY}, {}, {}),
     ("unhandled critical extension", None, {"1.3.6.1.4.1.32473.1": "critical,ASN1:NULL"}, {}),
     ("digitalSignature", None, {"keyUsage": "keyAgreement"}, {}),
     ("digitalSignature", None, {"keyUsage": "keyEncipherment"}, {"key": "RSA"}),
@@ -135,11 +135,11 @@ def test_a_refused_key(binary, standalone, top):
 
 def test_a_certificate_that_the_other_servers_would_refuse(clustered, top):
     other = root(top.folder, "other")
-    clustered.expect_refusal("not signed by an authority", other.leaf(NAME, spiffe("one")))
-    clustered.expect_refusal("not signed by an authority", top.leaf(NAME, spiffe("one")), other)
-    clustered.expect_refusal("that of the server two", top.leaf(NAME, spiffe("two")))
+    clustered.expect_refusal("not signed by a CA", other.leaf(NAME, spiffe("one")))
+    clustered.expect_refusal("not signed by a CA", top.leaf(NAME, spiffe("one")), other)
+    clustered.expect_refusal("identifies server two", top.leaf(NAME, spiffe("two")))
     clustered.expect_refusal("not in tls.servers", top.leaf("/CN=web"))
-    clustered.expect_refusal("has no name", top.leaf("/O=Example"))
+    clustered.expect_refusal("does not have exactly one name", top.leaf("/O=Example"))
 
 
 def test_a_standalone_server_may_use_another_authority_than_its_clients(standalone, top):

@@ -39,12 +39,13 @@ BOTH = "client server"
 CASES = {
     "plain": Case(BOTH),
     "no-purposes": Case(BOTH, extensions={"extendedKeyUsage": None}),
-    "server-only": Case("server", "is not for", extensions=SERVER_ONLY),
-    "client-only": Case("client", "is not for", extensions=CLIENT_ONLY),
-    "any-purpose": Case("", "is not for", extensions={"extendedKeyUsage": "anyExtendedKeyUsage"}),
+    "server-only": Case("server", "not valid for", extensions=SERVER_ONLY),
+    "client-only": Case("client", "not valid for", extensions=CLIENT_ONLY),
+    "any-purpose": Case(
+        "", "not valid for", extensions={"extendedKeyUsage": "anyExtendedKeyUsage"}),
     "critical-purposes": Case(
         BOTH, extensions={"extendedKeyUsage": "critical,serverAuth,clientAuth"}),
-    "may-not-sign": Case("", "is not for", extensions={"keyUsage": "critical,nonRepudiation"}),
+    "may-not-sign": Case("", "not valid for", extensions={"keyUsage": "critical,nonRepudiation"}),
     "unknown-critical": Case(
         "", "unhandled critical extension", extensions={UNKNOWN: "critical,ASN1:NULL"}),
     "uuid-extension": Case(
@@ -57,13 +58,13 @@ CASES = {
     "p-521": Case(BOTH, issuer="p-521", options={"key": "P-521"}),
     "ed25519": Case(BOTH, issuer="ed25519", options={"key": "Ed25519"}),
     "rsa-pss": Case(BOTH, issuer="rsa-pss", options={"signing": PSS}),
-    "stranger": Case("", "is not signed by an authority", "stranger"),
-    "impostor": Case("", "is not signed by an authority", "impostor", NO_KEY_IDS),
+    "stranger": Case("", "is not signed by a CA", "stranger"),
+    "impostor": Case("", "is not signed by a CA", "impostor", NO_KEY_IDS),
     "intermediate": Case(BOTH, issuer="intermediate"),
-    "server-only-intermediate": Case("server", "CN=servers, which is not for", "servers"),
-    "client-only-intermediate": Case("client", "CN=clients, which is not for", "clients"),
-    "trusted-server-only": Case("server", "CN=t-servers, which is not for", "t-servers"),
-    "trusted-client-only": Case("client", "CN=t-clients, which is not for", "t-clients"),
+    "server-only-intermediate": Case("server", "CN=servers, which is not valid for", "servers"),
+    "client-only-intermediate": Case("client", "CN=clients, which is not valid for", "clients"),
+    "trusted-server-only": Case("server", "CN=t-servers, which is not valid for", "t-servers"),
+    "trusted-client-only": Case("client", "CN=t-clients, which is not valid for", "t-clients"),
     "trusted-without-root": Case(BOTH, issuer="orphan"),
     "expired-intermediate": Case("", "CN=old, which has expired", "old"),
     "expired-root": Case("", "CN=old-root, which has expired", "old-root"),

@@ -165,7 +165,7 @@ def test_a_bad_collector_costs_only_spans(make_server, flaw):
         for _ in range(20):
             client.produce("orders", [b"1"], timeout=20)  # Sooner than the slow collector answers.
         assert server.stop(within=20) == 0
-        lost = re.search(r'"spans are lost[^\n]*"spans":"?(\d+)', server.log())
+        lost = re.search(r'"cannot export spans[^\n]*"spans":"?(\d+)', server.log())
         assert int(lost.group(1)) >= 80  # 4 of each call, at least.
 
 

@@ -50,10 +50,11 @@ def place(cluster, topic, partition, server):
 
 def test_two_replicas_are_said_to_tolerate_no_stop(cluster):
     created = succeed(cluster, "topic create pair --set replicas=2 -o json")
-    assert "pair tolerates no stop" in created.stderr
+    assert "pair tolerates no server failure" in created.stderr
     assert json.loads(created.stdout)
     assert "tolerates" not in succeed(cluster, "topic config pair --set replicas=3").stderr
-    assert "pair tolerates no stop" in succeed(cluster, "topic config pair --set replicas=2").stderr
+    changed = succeed(cluster, "topic config pair --set replicas=2")
+    assert "pair tolerates no server failure" in changed.stderr
     succeed(cluster, "topic delete pair --yes")
 
 
@@ -109,7 +110,7 @@ def test_waits_for_a_lost_only_replica_say_why_and_fail(cluster):
         for line in ("cluster drain 3 --wait", "cluster move single 0 --to 1 --wait"):
             result = run(cluster, line)
             assert result.returncode == 6, result.stderr
-            assert re.search(r"why: .*without a leader.*single-0", result.stderr), result.stderr
+            assert re.search(r"why: .*offline.*single-0", result.stderr), result.stderr
             assert "try: Start server 3 again" in result.stderr
     finally:
         cluster.servers[3].start()

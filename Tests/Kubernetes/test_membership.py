@@ -83,7 +83,7 @@ def test_all_seeds_of_five_pods_lose_their_volumes(release):
     # With the survivors down, only their DNS records tell the seeds that a cluster exists.
     release.crash(*pods)
     seeds = release.lose_volumes(*pods[:3])
-    until(lambda: any("no answer from" in pod.log() for pod in seeds), "the search for survivors")
+    until(lambda: any("no response from" in pod.log() for pod in seeds), "the search for survivors")
     throughout(20, lambda: not any(pod.is_ready for pod in seeds), "no second cluster")
     release.revive()
     throughout(20, lambda: not any(pod.is_ready for pod in seeds), "no second cluster")

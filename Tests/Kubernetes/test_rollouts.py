@@ -38,7 +38,7 @@ def test_a_lagging_pod_holds_a_rollout_under_load(release):
 
 
 def check_that_the_stop_waits(pod, progress):
-    until(lambda: "the stop waits" in pod.log() or pod.exit_statuses, "the signal")
+    until(lambda: "shutdown delayed" in pod.log() or pod.exit_statuses, "the signal")
     throughout(15, pod.container.is_running, "a server that keeps serving")
     progress()
     assert "stopping" in get(pod.url("readinessProbe"))[1]

@@ -49,7 +49,7 @@ def test_the_deb_keeps_settings_and_records(packages, machine):
     settings = (machine.root / SETTINGS).read_text() + "log.level: debug\n"
     (machine.root / SETTINGS).write_text(settings)
     machine.run("systemctl", "reload", "cordwood")
-    eventually(lambda: "the settings are reloaded" in machine.run("journalctl", "-u", "cordwood"))
+    eventually(lambda: "settings reloaded" in machine.run("journalctl", "-u", "cordwood"))
     # An upgrade to a newer package.
     machine.run("dpkg-deb", "--raw-extract", "/tmp/cordwood.deb", "/tmp/newer")
     machine.run("sed", "-i", "s/^Version: .*/&+1/", "/tmp/newer/DEBIAN/control")
