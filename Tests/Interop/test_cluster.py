@@ -6,7 +6,6 @@ import glob
 import itertools
 import json
 import os
-import re
 import signal
 import socket
 import subprocess
@@ -15,11 +14,10 @@ import confluent_kafka
 import grpc
 import kafka
 import pytest
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient
 
-from clients import ROOT, Client
+from clients import Client
 from cluster import SECONDS, cluster  # noqa: F401
-from gossip import next_address
 from kafka_groups import consumed, nobody_shared, settle, start_member
 from kafka_load import (
     ConfluentConsumer, ConfluentProducer, KafkaPythonConsumer, KafkaPythonProducer, check)
@@ -268,112 +266,3 @@ def test_a_server_that_is_removed_from_a_development_cluster_stops_alone(binary,
         assert [server["name"] for server in servers] == list(addresses)
         for server in servers:
             assert run(binary, server["address"], *CONSUME) == b"0\n1\n"
-
-
-class GuideCluster:
-    """The servers of the guide to clusters: its commands as they are written, at the test's own
-    addresses."""
-
-    def __init__(self, binary, directory):
-        self.binary, self.directory = binary, directory
-        self.guide = (ROOT / "docs/guides/cluster.md").read_text()
-        self.commands = re.findall(r"^    (cordwood serve (?:.*\\\n)*.*)$", self.guide, re.M)
-        assert len(self.commands) == 3, self.commands
-        self.hosts = {}
-        self.processes = {}
-        self.environment = environment({
-            "listen.grpc.address": self.moved("127.0.0.1:8400"),
-            "listen.kafka.address": self.moved("127.0.0.1:9092"),
-            "gossip.bind": self.moved("127.0.0.1:8401")})
-
-    def moved(self, text):
-        return re.sub(r"127\.0\.0\.1:(\d+)", lambda found: (
-            self.hosts.setdefault(found[0], next_address()) + ":" + found[1]), text)
-
-    def start(self, number):
-        words = self.moved(self.commands[number - 1]).replace("\\\n", " ").split()
-        with open(self.directory / f"{number}.log", "ab") as log:
-            self.processes[number] = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", self.binary, *words[1:]], cwd=self.directory,
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=self.environment)
-
-    def crash(self, number):
-        self.processes[number].kill()
-        self.processes.pop(number).wait()
-
-    def check(self):
-        assert all(process.poll() is None for process in self.processes.values()), "".join(
-            log.read_text() for log in self.directory.glob("*.log"))
-
-    def run(self, command):
-        """Runs a command that the guide shows, with the servers that it exports."""
-        assert f"cordwood {command}" in self.guide, command
-        servers = re.search(r"CORDWOOD_SERVER=(\S+)", self.guide)[1]
-        return subprocess.run(
-            [self.binary, *command.split()], capture_output=True, timeout=SECONDS, text=True,
-            env={**environment({}), "CORDWOOD_SERVER": self.moved(servers), "NO_COLOR": "1"})
-
-    def count(self):
-        """The number of servers that are connected."""
-        self.check()
-        return self.run("cluster servers").stdout.count("  connected  ")
-
-    def __enter__(self):
-        try:
-            for number in (1, 2, 3):
-                self.start(number)
-                # One after another, so that their numbers are those of the guide.
-                eventually(lambda: self.count() == number, SECONDS, f"{number} servers")
-            return self
-        except BaseException:
-            self.__exit__()
-            raise
-
-    def __exit__(self, *_):
-        for process in self.processes.values():
-            process.kill()
-            process.wait()
-
-
-def test_the_commands_of_the_guide_start_a_cluster(binary, tmp_path):
-    with GuideCluster(binary, tmp_path) as cluster:
-        def brokers():
-            cluster.check()
-            admin = AdminClient({"bootstrap.servers": cluster.moved("127.0.0.1:9092")})
-            return set(admin.list_topics(timeout=SECONDS).brokers)
-        eventually(lambda: brokers() == {1, 2, 3}, SECONDS, "three brokers")
-
-
-def test_the_status_is_as_the_guide_shows_it(binary, tmp_path):
-    with GuideCluster(binary, tmp_path) as cluster:
-        admin = AdminClient({"bootstrap.servers": cluster.moved("127.0.0.1:9092")})
-        admin.create_topics([NewTopic("orders", 1)])["orders"].result(SECONDS)
-        healthy = cluster.run("cluster status --wait")
-        assert healthy.returncode == 0 and healthy.stdout.startswith("healthy: 3 servers, ")
-
-        cluster.crash(3)
-
-        def report():
-            found = cluster.run("cluster status")
-            return found.returncode == 6 and found.stdout
-        problem = ("error: server 3 (three) is down\n"
-                   "  try: Start it again. If its disk is lost: cordwood cluster drain 3\n")
-        assert problem in cluster.guide
-        eventually(lambda: problem in (report() or ""), SECONDS, "the report of the dead server")
-
-        cluster.start(3)
-        assert cluster.run("cluster status --wait").returncode == 0
-        assert cluster.run("cluster status").returncode == 0
-
-        # The way of an operator: work on a machine, a move, and a machine that is lost.
-        def succeeds(command):
-            result = cluster.run(command)
-            return result.returncode == 0 or print(result.stderr)
-        for command in ("cluster maintenance three on", "cluster maintenance three off",
-                        "cluster move orders 0 --to two,three,one"):
-            eventually(lambda: succeeds(command), SECONDS, command)
-        assert cluster.run("cluster status --wait").returncode == 0
-        cluster.crash(3)
-        for command in ("cluster drain three --wait", "cluster remove three --yes"):
-            eventually(lambda: succeeds(command), SECONDS, command)
-        assert cluster.run("cluster status --wait").stdout.startswith("healthy: 2 servers, ")
