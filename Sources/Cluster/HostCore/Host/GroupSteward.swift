@@ -253,10 +253,10 @@ final class GroupSteward {
     /// Begins to transfer a group to a server.
     func transfer(_ group: GroupID, to server: UInt32) throws(Fault) {
         guard let replica = node.replica(of: group), replica.isReady else {
-            throw Fault(.notLeader, "another server leads the group")
+            throw Fault(.notLeader, "another server leads the Raft group")
         }
         let heir = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
-        guard let heir else { throw Fault(.overloaded, "server \(server) has no vote yet") }
+        guard let heir else { throw Fault(.overloaded, "server \(server) is not a voter yet") }
         node.perform(.transfer(to: heir.id), of: group)
     }
 

@@ -162,7 +162,7 @@ package final class ReplicaHost {
 
     private func restore(_ order: GroupRestoration) -> Fault? {
         guard let replica = node.replica(of: order.group), let name = names[order.group] else {
-            return Fault(.partitionNotFound, "a replica to restore is not here")
+            return Fault(.partitionNotFound, "a replica to restore is not on this server")
         }
         let survivor = replica.raft.survivor
         guard (survivor.lastTerm, survivor.lastIndex) == (order.lastTerm, order.lastIndex) else {
@@ -170,7 +170,8 @@ package final class ReplicaHost {
         }
         node.perform(.restore(learners: order.learners, term: order.term), of: order.group)
         guard replica.raft.configuration.voters == [replica.id] else {
-            return Fault(.storageFailed, "\(name) cannot be restored: its disk takes no entries")
+            return Fault(
+                .storageFailed, "\(name) cannot be restored: its disk does not accept writes")
         }
         return nil
     }

@@ -59,9 +59,10 @@ struct FrameSource {
         case .failure(let error):
             throw .unusable(
                 path: scanner.file.path,
-                reason: "has a batch at offset \(frame.baseOffset) that cannot be cleaned: \(error)"
+                reason:
+                    "has a batch at offset \(frame.baseOffset) that cannot be compacted: \(error)"
             )
-        case nil: throw damage("a frame is cut short")
+        case nil: throw damage("a frame is truncated")
         }
     }
 
