@@ -41,6 +41,9 @@ package protocol CoordinatorCore: Sendable {
 
     /// Those of them that the server did not know at the end of the replay.
     var unknownTopics: Set<UInt128> { get set }
+
+    /// Whether the core waits for confirmed ``CoreInput/topics(_:isConfirmed:)``.
+    var awaitsTopicConfirmation: Bool { get }
 }
 
 /// An input of a ``CoordinatorCore``.
@@ -53,6 +56,7 @@ package enum CoreInput<Request: Sendable>: Sendable {
     /// The facts of this append are not known to be durable.
     case appendFailed(AppendToken)
     case topicDeleted(UInt128)
+    case topics(GroupTopics, isConfirmed: Bool)
     case errandEnded(Errand.Result)
     case tick
 }

@@ -23,6 +23,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         /// The result of an ``Effect/append(_:_:)``; one for each, in any order.
         case appended(BatchID, AppendResult)
         case topicDeleted(UInt128)
+        /// The server's topics, after the replay and after each change; never older than the last.
+        case topics(GroupTopics, isConfirmed: Bool)
         case errandEnded(Errand.Result)
         /// Time has passed.
         case tick
@@ -38,10 +40,10 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         case append(BatchBuffer, BatchID)
         /// Delete the records before an offset. If that fails, the next snapshot tries again.
         case moveLogStart(to: Offset)
-        /// Facts refer to topics that this server does not know: they are deleted, or merely new.
+        /// Facts may refer to topics or partitions that this server does not know: deleted or new ones.
         ///
         /// Catch up with the metadata, and pass in ``Input/topicDeleted(_:)`` for each that is
-        /// still unknown.
+        /// still unknown. Then pass in confirmed ``Input/topics(_:isConfirmed:)``.
         case confirmDeleted(topics: [UInt128])
         /// Do work outside of the log, and pass in ``Input/errandEnded(_:)`` with each result.
         case errand(Errand)
@@ -100,7 +102,9 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         // A crash may have hidden the deletion of a topic from the coordinator.
         let unknown = core.topicIDs.filter { !hasTopic($0) }
         core.unknownTopics = Set(unknown)
-        if !unknown.isEmpty { effects.append(.confirmDeleted(topics: unknown)) }
+        if !unknown.isEmpty || core.awaitsTopicConfirmation {
+            effects.append(.confirmDeleted(topics: unknown))
+        }
     }
 
     /// Ends a replay that failed; the coordinator refuses all requests.
@@ -137,6 +141,9 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             for outcome in log.note(result, of: id) { note(outcome, at: time, into: &effects) }
         case .topicDeleted(let id):
             if isActive, !isStopping { pass(.topicDeleted(id), at: time, into: &effects) }
+        case .topics(let topics, let isConfirmed):
+            guard isActive, !isStopping else { break }
+            pass(.topics(topics, isConfirmed: isConfirmed), at: time, into: &effects)
         case .errandEnded(let result):
             if isActive, !isStopping { pass(.errandEnded(result), at: time, into: &effects) }
         case .tick:

@@ -56,7 +56,7 @@ package struct JointCore: CoordinatorCore {
         } catch {
             throw Fault(
                 .unsupportedFormat,
-                "the log of groups holds a transaction that this version cannot read")
+                "the groups log contains a transaction record in an unsupported format")
         }
         try groups.replay(fact)
     }
@@ -76,6 +76,7 @@ package struct JointCore: CoordinatorCore {
     }
 
     package var topicIDs: [UInt128] { groups.topicIDs }
+    package var awaitsTopicConfirmation: Bool { groups.awaitsTopicConfirmation }
 
     package var unknownTopics: Set<UInt128> {
         get { groups.unknownTopics }
@@ -108,6 +109,8 @@ package struct JointCore: CoordinatorCore {
         case .appendFailed: endAppend(isDurable: false, time, &effects)
         case .abandoned(let id): toGroups(.abandoned(id), time, &effects)
         case .topicDeleted(let id): toGroups(.topicDeleted(id), time, &effects)
+        case .topics(let topics, let isConfirmed):
+            toGroups(.topics(topics, isConfirmed: isConfirmed), time, &effects)
         case .errandEnded(let result):
             if case .replied(.admit, _) = result {
                 return toGroups(.errandEnded(result), time, &effects)

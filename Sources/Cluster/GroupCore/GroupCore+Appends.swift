@@ -49,7 +49,8 @@ extension GroupCore {
                     request, .deleteGroups(DeleteGroups.Answer(errors: deletion.errors)))
             }
         case .transactionEnd(let end): finish(end, isDurable: isDurable)
-        case .assignments, .replacement, .emptiness, .removal, .expiry, .topicDeletion: break
+        case .assignments, .replacement, .emptiness, .membership, .removal, .expiry, .topicDeletion:
+            break
         }
     }
 }
@@ -62,7 +63,12 @@ extension Group {
     mutating func apply(_ records: [GroupRecord], without topics: [UInt128] = []) {
         for record in records {
             switch record {
-            case .group(_, let metadata): durable = metadata
+            case .group(_, let metadata): durable = DurableMembership(classic: metadata)
+            case .consumerGroup(_, let metadata):
+                (durable.classic, durable.consumer) = (nil, metadata)
+            case .consumerMember(_, let memberID, let member?):
+                durable.members.set(memberID, member)
+            case .consumerMember(_, let memberID, nil): durable.members.remove(memberID)
             case .offset(_, let partition, let committed):
                 if let committed, topics.contains(committed.topicID) { continue }
                 offsets.set(partition, committed)
@@ -78,9 +84,13 @@ extension Group {
     ) {
         switch purpose {
         case .assignments(_, let generation):
-            endAssigning(generation: generation, isDurable: isDurable, &turn)
+            withClassic(&turn) {
+                $0.endAssigning(generation: generation, isDurable: isDurable, &$1)
+            }
         case .replacement(let replacement):
-            endReplacement(replacement, isDurable: isDurable, &turn)
+            withClassic(&turn) { $0.endReplacement(replacement, isDurable: isDurable, &$1) }
+        case .membership:
+            withConsumer(&turn) { $0.endAppend(isDurable: isDurable, &$1) }
         case .deletion, .removal:
             endDeletion(isDurable: isDurable, &turn)
         case .expiry(_, let count):
@@ -94,7 +104,7 @@ extension GroupRecord {
     /// The group that the record is about.
     package var groupID: String {
         switch self {
-        case .group(let id, _): id
+        case .group(let id, _), .consumerGroup(let id, _), .consumerMember(let id, _, _): id
         case .offset(let group, _, _), .pending(let group, _, _, _): group
         }
     }

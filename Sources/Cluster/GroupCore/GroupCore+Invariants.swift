@@ -14,14 +14,14 @@ extension GroupCore {
             guard let group = groups[id] else {
                 preconditionFailure("the group \(id) is listed and not there")
             }
-            group.checkInvariants(turn)
+            group.checkInvariants()
             let underWay = turn.appends.filter { $0.group?.isSame(as: id) == true }
             precondition(
                 group.appendsUnderWay == underWay.count,
                 "\(id): \(group.appendsUnderWay) appends, not \(underWay.count)")
             precondition(
                 group.removalTime(turn.settings) != .min, "\(id) should have been forgotten")
-            if let deadline = group.deadline {
+            if let deadline = group.membership.deadline {
                 precondition(
                     (group.wakeTime ?? .max) <= deadline,
                     "\(id): looked at \(String(describing: group.wakeTime)), due \(deadline)")
@@ -31,7 +31,7 @@ extension GroupCore {
                     (nextDeadline ?? .max) <= wakeTime,
                     "\(id): next deadline \(String(describing: nextDeadline)), not \(wakeTime)")
             }
-            for member in group.members.values {
+            for member in group.membership.classic?.members.values ?? [] {
                 guard let request = member.joinRequest ?? member.syncRequest else { continue }
                 waitingCount += 1
                 precondition(
@@ -47,18 +47,7 @@ extension GroupCore {
 }
 
 extension Group {
-    fileprivate func checkInvariants(_ turn: Turn) {
-        precondition(members.keys.isAscending, "\(id): members are not in order")
-        precondition(members.keys == members.values.map(\.id), "\(id): keys of other members")
-        let statics = members.values.compactMap { member in
-            member.instanceID.map { ($0, member.id) }
-        }
-        precondition(statics.count == instances.count, "\(id): \(instances.count) instances")
-        for (instanceID, memberID) in statics {
-            precondition(instances[instanceID] == memberID, "\(id): \(instanceID) is another's")
-        }
-        let size = members.values.reduce(0) { $0 + $1.size }
-        precondition(memberBytes == size, "\(id): \(memberBytes) bytes, not \(size)")
+    fileprivate func checkInvariants() {
         precondition(offsetsUnderWay >= 0, "\(id): \(offsetsUnderWay) offsets are under way")
         precondition(
             appendsUnderWay > 0 || (offsetsUnderWay == 0 && offsetBytesUnderWay == 0),
@@ -73,8 +62,27 @@ extension Group {
             offsets.bytes == offsetBytes, "\(id): \(offsets.bytes) of \(offsetBytes) bytes")
         precondition(
             offsets.count == offsetCount, "\(id): \(offsets.count) of \(offsetCount) offsets")
+        precondition(!isDead || membership.isVacant, "\(id): members in a dead group")
+        membership.classic?.checkInvariants()
+        membership.consumer?.members.checkInvariants()
+    }
+}
+
+extension ClassicGroup {
+    fileprivate func checkInvariants() {
+        precondition(members.keys.isAscending, "\(id): members are not in order")
+        precondition(members.keys == members.values.map(\.id), "\(id): keys of other members")
+        let statics = members.values.compactMap { member in
+            member.instanceID.map { ($0, member.id) }
+        }
+        precondition(statics.count == instances.count, "\(id): \(instances.count) instances")
+        for (instanceID, memberID) in statics {
+            precondition(instances[instanceID] == memberID, "\(id): \(instanceID) is another's")
+        }
+        let size = members.values.reduce(0) { $0 + $1.size }
+        precondition(memberBytes == size, "\(id): \(memberBytes) bytes, not \(size)")
         switch phase {
-        case .empty, .dead:
+        case .empty:
             precondition(members.isEmpty, "\(id): members in phase \(phase.name.rawValue)")
         case .preparing:
             precondition(

@@ -96,6 +96,10 @@ extension GroupCore {
         for id in groups.ids { groups[id]?.offsets.walk { body(id, $0, $1) } }
     }
 
+    /// Whether replayed members keep their partitions of unknown topics until the owner confirms
+    /// its topics with ``Input/topics(_:isConfirmed:at:)``.
+    public var awaitsTopicConfirmation: Bool { turn.awaitsTopicConfirmation }
+
     /// The number of groups.
     public var groupCount: Int { groups.count }
 }
@@ -103,8 +107,7 @@ extension GroupCore {
 extension Group {
     /// The records from which a replay restores the group's durable state.
     var records: [GroupRecord] {
-        var records: [GroupRecord] = []
-        if let durable { records.append(.group(id: id, durable)) }
+        var records = durable.records(of: id)
         offsets.walk { partition, committed in
             records.append(.offset(group: id, partition, committed))
         }
@@ -114,37 +117,14 @@ extension Group {
             }
     }
 
-    /// Restores members and phase from the replayed state.
+    /// Restores the members from the replayed state.
     mutating func revive(_ turn: inout Turn) {
-        phase = .empty(since: turn.now)
-        guard let durable else { return }
-        generation = durable.generation
-        protocolType = durable.protocolType
-        stateTime = durable.stateTime
-        for stored in durable.members {
-            // Our own records never name a member or an instance twice.
-            guard !members.contains(stored.memberID),
-                stored.instanceID.map({ !instances.contains($0) }) ?? true
-            else { continue }
-            let deadline = turn.now + stored.sessionTimeout
-            insert(Member(stored, sessionDeadline: deadline))
-            turn.wake(at: deadline)
-        }
-        guard !members.isEmpty else { return }
-        if let protocolName = durable.protocolName, let leaderID = durable.leaderID,
-            members.contains(leaderID), members.values.allSatisfy({ $0.supports(protocolName) })
-        {
-            let agreement = Phase.Agreement(protocolName: protocolName, leaderID: leaderID)
-            phase = .stable(
-                Phase.Stable(
-                    agreement: agreement, syncDeadline: turn.now, unsynced: SortedMap()))
+        if let stored = durable.consumer {
+            membership = .consumer(ConsumerGroup(id: id, stored, durable.members, &turn))
         } else {
-            // The stored generation has no valid protocol and leader: let the members join a new
-            // one.
-            let deadline = turn.now + rebalanceTimeout
-            phase = .preparing(Phase.Preparing(deadline: deadline))
-            for index in members.values.indices { assign([], at: index) }
-            turn.wake(at: deadline)
+            var classic = ClassicGroup(id: id, at: turn.time)
+            if let stored = durable.classic { classic.revive(stored, &turn) }
+            membership = .classic(classic)
         }
     }
 }

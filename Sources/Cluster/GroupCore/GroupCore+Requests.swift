@@ -7,23 +7,33 @@ extension GroupCore {
     mutating func perform(_ request: GroupRequest, _ id: RequestID) {
         switch request {
         case .joinGroup(let request): join(request, id)
+        case .consumerHeartbeat(let request): heartbeat(request, id)
         case .syncGroup(let body):
             ask(body.groupID, id, request, absent: request.refused(.unknownMemberID)) {
-                $0.sync(id, body, &$1)
+                group, turn in
+                group.withClassic(&turn) { $0.sync(id, body, &$1) }
+                group.withConsumer(&turn) {
+                    $0.journal.hold(id, request, .syncGroup($0.sync(body, &$1)))
+                }
             }
         case .heartbeat(let body):
             ask(body.groupID, id, request, absent: request.refused(.unknownMemberID)) {
-                let error = $0.heartbeat(body, &$1)
-                $1.answer(id, .heartbeat(error))
+                group, turn in
+                group.withClassic(&turn) { $1.answer(id, .heartbeat($0.heartbeat(body, &$1))) }
+                group.withConsumer(&turn) {
+                    $0.journal.hold(id, request, .heartbeat($0.heartbeat(body, &$1)))
+                }
             }
         case .leaveGroup(let body):
             let outcomes = body.members.map {
                 LeaveGroup.Outcome(member: $0, error: .unknownMemberID)
             }
             let absent = GroupResponse.leaveGroup(LeaveGroup.Answer(outcomes: outcomes))
-            ask(body.groupID, id, request, absent: absent) {
-                let answer = $0.leave(body, &$1)
-                $1.answer(id, .leaveGroup(answer))
+            ask(body.groupID, id, request, absent: absent) { group, turn in
+                group.withClassic(&turn) { $1.answer(id, .leaveGroup($0.leave(body, &$1))) }
+                group.withConsumer(&turn) {
+                    $0.journal.hold(id, request, .leaveGroup($0.leave(body, &$1)))
+                }
             }
         case .offsetCommit(let request):
             if request.claim == nil {
@@ -37,6 +47,7 @@ extension GroupCore {
             if request.requiresStable { group.markUnstable(&answer, turn) }
             turn.answer(id, .offsetFetch(answer))
         case .describeGroups(let request): describe(request, id)
+        case .describeConsumerGroups(let request): describe(request, id)
         case .listGroups(let request): list(request, id)
         case .deleteGroups(let request): delete(request, id)
         case .offsetDelete(let body):
@@ -51,15 +62,32 @@ extension GroupCore {
         _ groupID: String, _ id: RequestID, _ request: GroupRequest, absent: GroupResponse,
         _ body: (inout Group, inout Turn) -> Void
     ) {
-        if groupID.isEmpty {
-            turn.answer(id, request.refused(.invalidGroupID))
-        } else if change(groupID, body) == nil {
-            turn.answer(id, absent)
+        guard !groupID.isEmpty else { return turn.answer(id, request.refused(.invalidGroupID)) }
+        let outcome: Void? = change(groupID) { group, turn in
+            guard group.isAvailable else {
+                return turn.answer(id, request.refused(.coordinatorNotAvailable))
+            }
+            body(&group, &turn)
         }
+        if outcome == nil { turn.answer(id, absent) }
+    }
+
+    private mutating func heartbeat(_ body: ConsumerHeartbeat, _ id: RequestID) {
+        if let refusal = body.refusal { return turn.answer(id, .consumerHeartbeat(refusal)) }
+        let request = GroupRequest.consumerHeartbeat(body)
+        let isNew = body.isJoin && !groups.contains(body.groupID)
+        if isNew, !makeGroup(body.groupID) {
+            return turn.answer(id, request.refused(.coordinatorNotAvailable))
+        }
+        ask(body.groupID, id, request, absent: request.refused(.unknownMemberID)) {
+            $0.heartbeat(id, body, &$1)
+        }
+        // Do not report the removal of a group that existed only for a refused join.
+        if isNew, case .observe(.groupRemoved) = turn.effects.last { turn.effects.removeLast() }
     }
 
     private mutating func join(_ request: JoinGroup, _ id: RequestID) {
-        if let error = Group.refusal(of: request, turn.settings) ?? refusalOfNew(request) {
+        if let error = ClassicGroup.refusal(of: request, turn.settings) ?? refusalOfNew(request) {
             let answer = JoinGroup.Answer(error: error, memberID: request.memberID)
             return turn.answer(id, .joinGroup(answer))
         }
@@ -68,7 +96,9 @@ extension GroupCore {
 
     /// Creates a missing group for a new member; returns an error if that is refused.
     private mutating func refusalOfNew(_ request: JoinGroup) -> GroupError? {
-        guard !groups.contains(request.groupID) else { return nil }
+        if let group = groups[request.groupID] {
+            return group.isAvailable ? nil : .coordinatorNotAvailable
+        }
         guard request.memberID.isEmpty else { return .unknownMemberID }
         return makeGroup(request.groupID) ? nil : .coordinatorNotAvailable
     }
@@ -123,7 +153,11 @@ extension GroupCore {
         let described = request.groupIDs.map { groupID in
             // Describe each group once: repeats would inflate the response.
             let isNew = seen.insert(HashedID(groupID)).inserted
-            if isNew, let group = groups[groupID] { return group.description }
+            if isNew, let group = groups[groupID], var found = group.membership.classic?.description
+            {
+                if group.isDead { found.state = .dead }
+                return found
+            }
             return DescribeGroups.Group(
                 groupID: groupID, error: isNew ? .groupIDNotFound : .invalidRequest, state: .dead,
                 protocolType: "", protocolName: "", members: [])
@@ -131,30 +165,40 @@ extension GroupCore {
         turn.answer(id, .describeGroups(DescribeGroups.Answer(groups: described)))
     }
 
-    private mutating func list(_ request: ListGroups, _ id: RequestID) {
-        let states = request.states.map { $0.lowercased() }
-        let types = request.types.map { $0.lowercased() }
-        var answer = ListGroups.Answer(error: nil, groups: [])
-        if types.isEmpty || types.contains(ListGroups.Answer.type) {
-            answer.groups = groups.ids.compactMap { groups[$0]?.listing }.filter {
-                states.isEmpty || states.contains($0.state.rawValue.lowercased())
+    private mutating func describe(_ request: DescribeConsumerGroups, _ id: RequestID) {
+        var seen: Set<HashedID> = []
+        let described = request.groupIDs.map { groupID in
+            let isNew = seen.insert(HashedID(groupID)).inserted
+            if isNew, let group = groups[groupID],
+                var found = group.membership.consumer?.description
+            {
+                if group.isDead { found.state = .dead }
+                return found
             }
+            return DescribeConsumerGroups.Group(
+                groupID: groupID, error: isNew ? .groupIDNotFound : .invalidRequest)
         }
-        turn.answer(id, .listGroups(answer))
+        turn.answer(id, .describeConsumerGroups(DescribeConsumerGroups.Answer(groups: described)))
+    }
+
+    private mutating func list(_ request: ListGroups, _ id: RequestID) {
+        let states = Set(request.states.map { $0.lowercased() })
+        let types = Set(request.types.map { $0.lowercased() })
+        let listed = groups.ids.compactMap { groups[$0]?.listing }.filter {
+            (states.isEmpty || states.contains($0.state.rawValue.lowercased()))
+                && (types.isEmpty || types.contains($0.type.rawValue))
+        }
+        turn.answer(id, .listGroups(ListGroups.Answer(error: nil, groups: listed)))
     }
 
     private mutating func delete(_ request: DeleteGroups, _ id: RequestID) {
         var deletion = Deletion(errors: [], waitingCount: 0)
         for (row, groupID) in request.groupIDs.enumerated() {
-            let error: GroupError?
-            switch groups[groupID]?.phase {
-            case nil: error = .groupIDNotFound
-            case .dead: error = .coordinatorNotAvailable
-            case .preparing, .completing, .stable: error = .nonEmptyGroup
-            case .empty where groups[groupID]?.hasPendingOffsets(turn) == true:
-                error = .nonEmptyGroup
-            case .empty:
-                error = nil
+            let error: GroupError? =
+                if let group = groups[groupID] { group.refusalOfDeletion(turn) } else {
+                    .groupIDNotFound
+                }
+            if error == nil {
                 deletion.waitingCount += 1
                 change(groupID) { $0.delete(.deletion(id, group: groupID, row: row), &$1) }
             }

@@ -7,11 +7,11 @@ internal import Participation
 //
 //     requests, ticks, outcomes of appends ──▶ GroupCore ──▶ answers, records to append, observations
 //     records of the log ──────────replay──▶      │
-//                                                 └── a Group each: members, phase, offsets
+//                                                 └── a Group each: membership, offsets
 //
-// `GroupCore` is the coordinator of Kafka's classic groups. It has no thread, clock or disk: its
-// owner appends its `GroupRecord`s to a log, reports when they are durable, calls it at its next
-// deadline, and delivers its answers.
+// `GroupCore` coordinates groups of Kafka's classic protocol (`ClassicGroup`) and of its consumer
+// protocol (`ConsumerGroup`). It has no thread, clock or disk: its owner appends its `GroupRecord`s to
+// a log, reports when they are durable, calls it at its next deadline, and delivers its answers.
 
 /// The coordinator of consumer groups.
 ///
@@ -38,6 +38,10 @@ public struct GroupCore: Sendable {
         case abandoned(RequestID, at: GroupTime)
         /// A topic was deleted; its committed offsets are deleted too.
         case topicDeleted(UInt128, at: GroupTime)
+        /// The server's topics, after the replay and after each change; never older than the last.
+        ///
+        /// They are confirmed if the server has caught up with the metadata since the replay.
+        case topics(GroupTopics, isConfirmed: Bool, at: GroupTime)
     }
 
     /// An effect for the owner to perform, in the order given.
@@ -114,10 +118,18 @@ public struct GroupCore: Sendable {
         case .abandoned(let request, let time):
             begin(at: time)
             guard let group = turn.abandon(request) else { return }
-            change(group) { group, turn in group.abandon(request, &turn) }
+            change(group) { group, turn in group.withClassic(&turn) { $0.abandon(request, &$1) } }
         case .topicDeleted(let topicID, let time):
             begin(at: time)
             deleteTopic(topicID)
+        case .topics(let topics, let isConfirmed, let time):
+            begin(at: time)
+            guard isConfirmed || topics.all != turn.topics.all else { return }
+            turn.topics = topics
+            if isConfirmed { turn.awaitsTopicConfirmation = false }
+            for id in groups.ids where groups[id]?.membership.consumer?.members.isEmpty == false {
+                change(id) { group, turn in group.withConsumer(&turn) { $0.compareTopics($1) } }
+            }
         }
     }
 

@@ -40,6 +40,22 @@ public enum GroupError: Int16, Error, Sendable, Hashable, CaseIterable {
     case fencedInstanceID = 82
     /// Members are subscribed to the topic.
     case groupSubscribedToTopic = 86
+    /// The member's epoch is not valid: give up all partitions and join again.
+    case fencedMemberEpoch = 110
+    /// A member that has not left holds the instance id.
+    case unreleasedInstanceID = 111
+    /// The assignor is unknown.
+    case unsupportedAssignor = 112
+    /// The epoch is outdated: retry with that of the next heartbeat.
+    case staleMemberEpoch = 113
+}
+
+/// The protocols of groups and their members, with Kafka's names.
+public enum GroupType: String, Sendable, Hashable, CaseIterable {
+    /// All members join each generation, and their leader assigns the partitions.
+    case classic
+    /// The coordinator assigns the partitions and moves them incrementally (KIP-848).
+    case consumer
 }
 
 /// The states of a group, with Kafka's names.
@@ -50,6 +66,10 @@ public enum GroupState: String, Sendable, Hashable, CaseIterable {
     case preparingRebalance = "PreparingRebalance"
     /// All have joined: the leader must send the assignments.
     case completingRebalance = "CompletingRebalance"
+    /// The target assignment is older than the group epoch.
+    case assigning = "Assigning"
+    /// Some members have not reached their target assignment.
+    case reconciling = "Reconciling"
     /// Every member has its assignment.
     case stable = "Stable"
     /// The group is being deleted, or does not exist.

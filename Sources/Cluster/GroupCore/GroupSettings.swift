@@ -20,6 +20,17 @@ public struct GroupSettings: Sendable, Equatable {
     public var initialRebalanceDelay: Int64 = 500
     /// How long a member without a known id may wait for a generation: it cannot send heartbeats.
     public var newMemberJoinTimeout: Int64 = 300_000
+    /// The session timeout of the consumer protocol, unless the group has its own.
+    public var consumerSessionTimeout: Int64 = 45_000
+    /// The heartbeat interval of the consumer protocol, unless the group has its own.
+    ///
+    /// It bounds the time until a member learns of a rebalance. Kafka uses 5 s; an unchanged
+    /// heartbeat writes nothing, so a shorter interval costs little.
+    public var consumerHeartbeatInterval: Int64 = 1000
+    /// The heartbeat interval of members that have not reached their target assignment.
+    public var reconcilingHeartbeatInterval: Int64 = 250
+    /// The least time between two target assignments of a group, so that changes share one.
+    public var assignmentInterval: Int64 = 1000
     /// How long a group without members and offsets is kept.
     public var emptyGroupRetention: Int64 = 600_000
     /// How long the offsets of a group without members are kept; `nil` for as long as their topic.

@@ -14,6 +14,7 @@ struct DictionaryCore: CoordinatorCore {
     private(set) var durable: [String: String] = [:]
     private var pending: [(id: RequestID, fact: Fact, token: AppendToken)] = []
     private var appendCount: UInt64 = 0
+    var awaitsTopicConfirmation = false
     var unknownTopics: Set<UInt128> = []
     let nextDeadline: Int64? = nil
     let topicIDs: [UInt128] = []
@@ -41,7 +42,7 @@ struct DictionaryCore: CoordinatorCore {
             replay(fact)
             effects.append(.answer(id, true))
         case .appendFailed(let token): effects.append(.answer(finish(token).id, false))
-        case .request(_, .wait), .abandoned, .topicDeleted, .errandEnded, .tick: break
+        case .request(_, .wait), .abandoned, .topicDeleted, .topics, .errandEnded, .tick: break
         }
     }
 

@@ -11,7 +11,7 @@ extension GroupCore: CoordinatorCore {
         } catch {
             throw Fault(
                 .unsupportedFormat,
-                "the log of groups holds a record that this version does not know: \(error)")
+                "the groups log contains a record in an unsupported format: \(error)")
         }
     }
 
@@ -26,6 +26,8 @@ extension GroupCore: CoordinatorCore {
         case .appended(let token): receive(.appended(token, at: time), into: &own)
         case .appendFailed(let token): receive(.appendFailed(token, at: time), into: &own)
         case .topicDeleted(let id): receive(.topicDeleted(id, at: time), into: &own)
+        case .topics(let topics, let isConfirmed):
+            receive(.topics(topics, isConfirmed: isConfirmed, at: time), into: &own)
         case .errandEnded(.replied(let call, let reply)):
             receive(.replied(call, reply), at: time, into: &own)
         case .errandEnded: break

@@ -13,7 +13,8 @@ extension Group {
             let errors = request.entries.map { _ in Optional(error) }
             return turn.answer(id, .offsetCommit(OffsetCommit.Answer(errors: errors)))
         }
-        if !request.memberID.isEmpty { touch(request.memberID, &turn) }
+        withClassic(&turn) { $0.touch(request.memberID, &$1) }
+        let member = membership.consumer?.members[request.memberID]
         let now = turn.time.wallTime
         let expireTime = request.retention.map { retention in
             let (time, overflow) = now.rawValue.addingReportingOverflow(max(retention, 0))
@@ -25,7 +26,7 @@ extension Group {
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
-            let error = room.refusal(of: entry, in: self)
+            let error = member?.refusal(of: entry, in: request) ?? room.refusal(of: entry, in: self)
             errors.append(error)
             guard error == nil else { continue }
             let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
@@ -109,24 +110,25 @@ extension Group {
     ///
     /// Members of the current generation may commit, and others while the group has no members.
     private func refusal(of request: OffsetCommit) -> GroupError? {
-        if case .dead = phase { return .coordinatorNotAvailable }
-        if request.generation < 0, case .empty = phase { return nil }
+        guard isAvailable else { return .coordinatorNotAvailable }
+        if request.generation < 0, membership.emptySince != nil { return nil }
         guard
             request.generation >= 0 || !request.memberID.isEmpty || request.instanceID != nil
         else {
             // Producers before KIP-447 name no member.
             return request.claim == nil ? .unknownMemberID : nil
         }
-        if let error = refusal(ofMember: request.memberID, instanceID: request.instanceID) {
-            return error
+        return switch membership {
+        case .classic(let classic): classic.refusal(of: request)
+        case .consumer(let consumer):
+            consumer.members.refusal(of: request.memberID, instanceID: request.instanceID)
         }
-        guard request.generation == generation else { return .illegalGeneration }
-        // The member has joined the new generation, but does not have its assignment yet.
-        if case .completing = phase, request.claim == nil { return .rebalanceInProgress }
-        return nil
     }
 
     func fetch(_ request: OffsetFetch) -> OffsetFetch.Answer {
+        if let error = membership.consumer?.refusal(of: request) {
+            return OffsetFetch.Answer(error: error)
+        }
         var answer = OffsetFetch.Answer()
         guard let topics = request.topics else {
             for (topic, rows) in zip(offsets.topics.keys, offsets.topics.values) {
@@ -160,13 +162,13 @@ extension Group {
         if let error = refusalOfDelete {
             return turn.answer(id, .offsetDelete(OffsetDelete.Answer(error: error)))
         }
-        let subscribed = subscribedTopics
+        let subscribed = membership.subscribedTopics
         let underWay = Set(turn.partitionsUnderWay(in: self.id))
         let projected = projectedPending(turn)
         var errors: [GroupError?] = []
         var records: [GroupRecord] = []
         for entry in request.entries {
-            guard !subscribed.mayContain(entry.topic) else {
+            guard subscribed?.contains(entry.topic) == false else {
                 errors.append(.groupSubscribedToTopic)
                 continue
             }
@@ -186,74 +188,52 @@ extension Group {
     }
 
     private var refusalOfDelete: GroupError? {
-        switch phase {
-        case .dead: .coordinatorNotAvailable
-        case .empty: nil
-        case .preparing, .completing, .stable: protocolType == "consumer" ? nil : .nonEmptyGroup
-        }
-    }
-
-    /// The topics that members are subscribed to, if every subscription can be decoded.
-    private var subscribedTopics: Subscribed {
-        var topics: [String] = []
-        for member in members.values {
-            for offer in member.protocols {
-                guard let subscription = ConsumerSubscription(offer.metadata) else {
-                    return .unknown
-                }
-                topics += subscription.topics
-            }
-        }
-        return .topics(Set(topics))
-    }
-
-    private enum Subscribed {
-        case topics(Set<String>)
-        /// A subscription cannot be decoded, so it may contain any topic.
-        case unknown
-
-        func mayContain(_ topic: String) -> Bool {
-            switch self {
-            case .topics(let topics): topics.contains(topic)
-            case .unknown: true
-            }
-        }
+        guard isAvailable else { return .coordinatorNotAvailable }
+        return membership.emptySince != nil || membership.protocolType == "consumer"
+            ? nil : .nonEmptyGroup
     }
 
     // MARK: Deletion and expiry
+
+    /// Checks whether the group can be deleted; `nil` if so.
+    func refusalOfDeletion(_ turn: Turn) -> GroupError? {
+        guard isAvailable else { return .coordinatorNotAvailable }
+        return membership.isVacant && !hasPendingOffsets(turn) ? nil : .nonEmptyGroup
+    }
 
     /// Deletes a group without members from the log.
     ///
     /// Until the deletion is durable, the group is dead and refuses all requests.
     mutating func delete(_ purpose: PendingAppend.Purpose, _ turn: inout Turn) {
-        guard case .empty = phase else { return }
         var forgotten = offsets.partitions()
         forgotten += turn.partitionsUnderWay(in: id).filter { offsets[$0] == nil }
         var records = forgotten.map { GroupRecord.offset(group: id, $0, nil) }
-        if durable != nil || appendsUnderWay > 0 || records.isEmpty {
+        if !durable.isEmpty || appendsUnderWay > 0 || records.isEmpty {
             records.append(.group(id: id, nil))
         }
-        phase = .dead
+        isDead = true
         append(records, purpose, &turn)
     }
 
     /// Handles the outcome of a deletion.
     mutating func endDeletion(isDurable: Bool, _ turn: inout Turn) {
-        guard case .dead = phase else { return }
-        // After a failure, the retention time starts again before the next attempt.
-        phase = .empty(since: turn.now)
-        // Forget the ids of members that have not joined, so that the group is removed: a new one
-        // counts its generations from 1 again.
-        if isDurable { pending = SortedMap() }
+        isDead = false
+        if isDurable {
+            // A new group counts its generations from 1 again.
+            membership = .classic(ClassicGroup(id: id, at: turn.time))
+        } else {
+            // The retention time starts again before the next attempt.
+            withClassic(&turn) { $0.phase = .empty(since: $1.now) }
+            withConsumer(&turn) { $0.emptySince = $1.now }
+        }
     }
 
     /// Deletes the expired offsets of a group without members.
     mutating func expireOffsets(_ turn: inout Turn) {
-        guard case .empty = phase, pending.isEmpty, pendingOffsets.isEmpty, appendsUnderWay == 0
-        else { return }
+        guard isUnused else { return }
         let now = turn.time.wallTime.rawValue
         let retention = turn.settings.offsetRetention
-        let emptySince = protocolType.isEmpty ? Int64.min : stateTime
+        let emptySince = membership.protocolType.isEmpty ? Int64.min : membership.stateTime
         let expired = offsets.partitions { committed in
             if let expireTime = committed.expireTime { return expireTime.rawValue <= now }
             guard let retention else { return false }

@@ -1,31 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Records
-
-/// A consumer group: its members, its phase and its committed offsets.
+/// A consumer group: its membership, its committed offsets, their expiry and its deletion.
 ///
 /// Owned by ``GroupCore``, which processes one input at a time.
 struct Group: Sendable {
+    /// The longest id or name in a request, in bytes; each is stored in every record of the group.
+    static let textSizeMax = 1024
+
     let id: String
-    /// Counts the generations; 0 before the first.
-    var generation: Int32 = 0
-    /// The members' protocol type; empty for a group that never had members.
-    var protocolType = ""
-    var phase: Phase
-    /// The wall clock's time at which the phase began, in milliseconds.
-    var stateTime: Int64
-    var members = SortedMap<String, Member>()
-    /// The member ids of static members, by instance id.
-    var instances = SortedMap<String, String>()
-    /// The ids given to members that have not joined yet, with their deadlines.
-    var pending = SortedMap<String, Int64>()
-    /// The bytes that are kept for the members.
-    var memberBytes = 0
+    var membership: Membership
+    /// Whether the group is being deleted; if that fails, it is empty again.
+    var isDead = false
     var offsets = OffsetTable()
     /// The durable offsets of open transactions.
     var pendingOffsets = PendingOffsets()
-    /// The generation that a replay of the durable records would restore.
-    var durable: GroupMetadata?
+    var durable = DurableMembership()
     /// The number of pending appends, and the offsets in them.
     var appendsUnderWay = 0
     var offsetsUnderWay = 0
@@ -35,93 +24,118 @@ struct Group: Sendable {
 
     init(id: String, at time: GroupTime) {
         self.id = id
-        phase = .empty(since: time.milliseconds)
-        stateTime = time.wallTime.rawValue
+        membership = .classic(ClassicGroup(id: id, at: time))
+    }
+
+    /// Whether an id or name is within ``textSizeMax``.
+    static func allows(_ text: String) -> Bool { text.utf8.count <= textSizeMax }
+
+    /// Whether the group takes requests that change it.
+    var isAvailable: Bool { !isDead && membership.consumer?.journal.hasFailed != true }
+
+    /// Whether no member, transaction or append needs the group.
+    var isUnused: Bool {
+        appendsUnderWay == 0 && pendingOffsets.isEmpty && membership.isVacant
+            && membership.classic?.pending.isEmpty != false
     }
 
     /// The time at which a group without members and offsets is removed; `nil` while it has some.
     func removalTime(_ settings: GroupSettings) -> Int64? {
-        guard case .empty(let since) = phase, members.isEmpty, pending.isEmpty, offsets.isEmpty,
-            pendingOffsets.isEmpty, appendsUnderWay == 0
-        else { return nil }
-        return durable == nil ? .min : since + settings.emptyGroupRetention
+        guard offsets.isEmpty, isUnused, let since = membership.emptySince else { return nil }
+        return durable.isEmpty ? .min : since + settings.emptyGroupRetention
+    }
+
+    /// Handles all deadlines that have passed, and schedules the next one.
+    mutating func expire(_ turn: inout Turn) {
+        withClassic(&turn) { $0.expire(&$1) }
+        withConsumer(&turn) { $0.expire(&$1) }
+        if let removalTime = removalTime(turn.settings), removalTime <= turn.now {
+            delete(.removal(group: id), &turn)
+        }
     }
 
     // MARK: Members
 
-    /// Checks the member id and instance id of a request; `nil` if they are valid.
-    func refusal(ofMember memberID: String, instanceID: String?) -> GroupError? {
-        if let instanceID {
-            guard let current = instances[instanceID] else { return .unknownMemberID }
-            guard current == memberID else { return .fencedInstanceID }
+    /// Changes the membership if it is classic.
+    mutating func withClassic(_ turn: inout Turn, _ body: (inout ClassicGroup, inout Turn) -> Void)
+    {
+        guard var classic = membership.classic else { return }
+        // Drop the second reference, so that the change does not copy the members.
+        membership = .classic(ClassicGroup(id: id, at: turn.time))
+        let appendCount = turn.appends.count
+        body(&classic, &turn)
+        appendsUnderWay += turn.appends.count - appendCount
+        membership = .classic(classic)
+    }
+
+    /// Changes the membership if it has the consumer protocol, and stores the change.
+    mutating func withConsumer(
+        _ turn: inout Turn, _ body: (inout ConsumerGroup, inout Turn) -> Void
+    ) {
+        guard var consumer = membership.consumer else { return }
+        membership = .classic(ClassicGroup(id: id, at: turn.time))
+        body(&consumer, &turn)
+        let records = consumer.finishInput(&turn)
+        if !records.isEmpty { append(records, .membership(group: id), &turn) }
+        membership = .consumer(consumer)
+    }
+
+    /// Handles a classic join, which makes a group without members classic.
+    mutating func join(_ id: RequestID, _ request: JoinGroup, _ turn: inout Turn) {
+        if membership.isVacant, let consumer = membership.consumer, request.memberID.isEmpty {
+            var classic = ClassicGroup(id: self.id, at: turn.time)
+            classic.generation = consumer.epoch
+            classic.protocolType = ConsumerGroup.protocolType
+            membership = .classic(classic)
         }
-        return members.contains(memberID) ? nil : .unknownMemberID
-    }
-
-    /// The longest rebalance timeout of a member; at least 1, so that a deadline lies ahead.
-    var rebalanceTimeout: Int64 {
-        members.values.reduce(1) { max($0, $1.rebalanceTimeout) }
-    }
-
-    var waitingJoinCount: Int {
-        members.values.reduce(0) { $0 + ($1.joinRequest == nil ? 0 : 1) }
-    }
-
-    mutating func insert(_ member: Member) {
-        members.set(member.id, member)
-        if let instanceID = member.instanceID { instances.set(instanceID, member.id) }
-        memberBytes += member.size
-    }
-
-    /// Removes a member, without an answer to it and without a rebalance.
-    mutating func extract(_ memberID: String) -> Member? {
-        guard let member = members.remove(memberID) else { return nil }
-        if let instanceID = member.instanceID, instances[instanceID] == memberID {
-            instances.remove(instanceID)
+        withClassic(&turn) { $0.join(id, request, &$1) }
+        withConsumer(&turn) { group, turn in
+            let answer = group.join(request, &turn)
+            group.journal.hold(id, .joinGroup(request), .joinGroup(answer))
         }
-        memberBytes -= member.size
-        return member
     }
 
-    /// Restarts a member's session timeout.
-    mutating func touch(_ memberID: String, _ turn: inout Turn) {
-        guard let index = members.index(of: memberID) else { return }
-        touch(at: index, &turn)
-    }
-
-    mutating func touch(at index: Int, _ turn: inout Turn) {
-        let deadline = turn.now + members.values[index].sessionTimeout
-        members.values[index].sessionDeadline = deadline
-        turn.wake(at: deadline)
-    }
-
-    mutating func assign(_ assignment: [UInt8], at index: Int) {
-        memberBytes += assignment.count - members.values[index].assignment.count
-        members.values[index].assignment = assignment
-    }
-
-    /// Lets a member wait for the next generation; its earlier request fails.
-    mutating func waitForJoin(_ request: RequestID, at index: Int, _ turn: inout Turn) {
-        answerWaiting(at: index, .rebalanceInProgress, &turn)
-        members.values[index].waiting = .join(request)
-        turn.wait(request, in: id)
-    }
-
-    /// Fails the request that a member waits for.
-    mutating func answerWaiting(at index: Int, _ error: GroupError, _ turn: inout Turn) {
-        let member = members.values[index]
-        members.values[index].waiting = .nothing
-        Self.answerWaiting(of: member, error, &turn)
-    }
-
-    static func answerWaiting(of member: Member, _ error: GroupError, _ turn: inout Turn) {
-        switch member.waiting {
-        case .nothing: break
-        case .join(let request):
-            turn.finish(request, .joinGroup(JoinGroup.Answer(error: error, memberID: member.id)))
-        case .sync(let request):
-            turn.finish(request, .syncGroup(SyncGroup.Answer(error: error)))
+    /// Handles a heartbeat of the consumer protocol; an accepted join converts a classic group.
+    mutating func heartbeat(_ id: RequestID, _ request: ConsumerHeartbeat, _ turn: inout Turn) {
+        if let classic = membership.classic, let refusal = convert(classic, for: request, &turn) {
+            return turn.answer(id, .consumerHeartbeat(refusal))
         }
+        withConsumer(&turn) { group, turn in
+            let answer = group.heartbeat(request, &turn)
+            group.journal.hold(id, .consumerHeartbeat(request), .consumerHeartbeat(answer))
+        }
+    }
+
+    private mutating func convert(
+        _ classic: ClassicGroup, for request: ConsumerHeartbeat, _ turn: inout Turn
+    ) -> ConsumerHeartbeat.Answer? {
+        guard request.isJoin else { return ConsumerHeartbeat.Answer(error: .unknownMemberID) }
+        do {
+            let converted = try GroupConversion(classic, stored: durable.classic).result(&turn)
+            _ = try converted.updatedMember(for: request, &turn)
+            for member in classic.members.values {
+                ClassicGroup.answerWaiting(of: member, .rebalanceInProgress, &turn)
+            }
+            membership = .consumer(converted)
+            return nil
+        } catch {
+            return error.answer
+        }
+    }
+
+    // MARK: Inspection
+
+    var listing: ListGroups.Group {
+        var listing = membership.listing
+        if isDead { listing.state = .dead }
+        return listing
+    }
+
+    var overview: GroupOverview {
+        var overview = membership.overview
+        if isDead { overview.state = .dead }
+        offsets.walk { overview.commits.append(GroupOverview.Commit(partition: $0, committed: $1)) }
+        return overview
     }
 
     // MARK: Records
@@ -146,26 +160,5 @@ struct Group: Sendable {
             }
             return size + group.utf8.count + OffsetTable.size(partition.topic, committed.metadata)
         }
-    }
-
-    /// The current generation, as a record stores it.
-    ///
-    /// - Parameter assignments: New assignments by member id; `nil` for those that the members
-    ///   have.
-    func metadata(assignments: SortedMap<String, [UInt8]>? = nil) -> GroupMetadata {
-        GroupMetadata(
-            generation: generation, protocolType: protocolType,
-            protocolName: phase.agreement?.protocolName, leaderID: phase.agreement?.leaderID,
-            stateTime: stateTime,
-            members: members.values.map { member in
-                var stored = member.stored
-                if let assignments { stored.assignment = assignments[member.id] ?? [] }
-                return stored
-            })
-    }
-
-    mutating func enter(_ phase: Phase, _ turn: Turn) {
-        self.phase = phase
-        stateTime = turn.time.wallTime.rawValue
     }
 }

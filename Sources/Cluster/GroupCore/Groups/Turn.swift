@@ -18,6 +18,10 @@ struct Turn: Sendable {
     private(set) var waiting: [RequestID: String] = [:]
     /// The earliest timer that the current group has asked for since this was `nil`.
     var wakeTime: Int64?
+    /// The topics that the server knows.
+    var topics = GroupTopics()
+    /// Whether ``topics`` may be older than the topics of the previous coordinator.
+    var awaitsTopicConfirmation = false
 
     init(settings: GroupSettings, seed: UInt64) {
         self.settings = settings
@@ -103,8 +107,8 @@ struct Turn: Sendable {
         }
     }
 
-    /// Makes a unique member id: the instance id or client id, and 122 random bits.
-    mutating func makeMemberID(_ request: JoinGroup) -> String {
+    /// Makes a unique member id: a prefix and 122 random bits.
+    mutating func makeMemberID(_ prefix: String) -> String {
         let high = generator.next() & 0xffff_ffff_ffff_0fff | 0x4000
         let low = generator.next() & 0x3fff_ffff_ffff_ffff | 0x8000_0000_0000_0000
         func digits(_ value: UInt64, _ count: Int) -> String {
@@ -114,7 +118,7 @@ struct Turn: Sendable {
             digits(high >> 32, 8), digits(high >> 16, 4), digits(high, 4), digits(low >> 48, 4),
             digits(low, 12),
         ]
-        return (request.instanceID ?? request.clientID) + "-" + random.joined(separator: "-")
+        return prefix + "-" + random.joined(separator: "-")
     }
 }
 
@@ -127,6 +131,8 @@ struct PendingAppend: Sendable {
         case replacement(Replacement)
         /// A generation without members; no request waits for it.
         case emptiness(group: String)
+        /// Changes of a group with the consumer protocol.
+        case membership(group: String)
         case commit(RequestID, group: String, errors: [GroupError?])
         case offsetDelete(RequestID, group: String, errors: [GroupError?])
         /// A group that a request deletes; `row` is its index in the request.
@@ -170,7 +176,7 @@ struct PendingAppend: Sendable {
         switch purpose {
         case .assignments(let group, _), .emptiness(let group), .removal(let group),
             .expiry(let group, _), .commit(_, let group, _), .offsetDelete(_, let group, _),
-            .deletion(_, let group, _):
+            .deletion(_, let group, _), .membership(let group):
             group
         case .replacement(let replacement): replacement.group
         case .topicDeletion: nil

@@ -11,10 +11,11 @@ internal import Records
 /// ```
 /// key    at size field
 ///         0    1 version = 1
-///         1    1 kind: 1 group, 2 offset, 4 pending offset
+///         1    1 kind: 1 group, 2 offset, 4 pending offset, 5 member
 ///         2    … text group id
 ///              … offset: text topic, i32 partition
 ///              … pending offset: the same, then i64 producer id
+///              … member: text member id
 ///
 /// group  at size field                        member  … text member id
 ///         0    1 version = 1                          … text instance id, may be missing
@@ -38,15 +39,21 @@ internal import Records
 /// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
-/// A record without a value deletes its key.
+/// A group of version 2 is a ``ConsumerGroupMetadata``; the value of kind 5 is a
+/// ``ConsumerMemberMetadata``. A record without a value deletes its key.
 extension GroupRecord {
     private static let version: UInt8 = 1
+    private static let consumerGroupVersion: UInt8 = 2
 
     /// The key's bytes.
     public var key: [UInt8] {
         var bytes: [UInt8] = [Self.version]
         switch self {
-        case .group(let id, _):
+        case .consumerMember(let group, let id, _):
+            bytes.append(5)
+            bytes.appendText(group)
+            bytes.appendText(id)
+        case .group(let id, _), .consumerGroup(let id, _):
             bytes.append(1)
             bytes.appendText(id)
         case .offset(let group, let partition, _):
@@ -68,6 +75,8 @@ extension GroupRecord {
         case .group(_, let metadata): metadata.map(Self.encode)
         case .offset(_, _, let committed): committed.map(Self.encode)
         case .pending(_, _, _, let offset): offset.map(Self.encode)
+        case .consumerGroup(_, let metadata): [Self.consumerGroupVersion] + metadata.encoded
+        case .consumerMember(_, _, let member): member.map { [Self.version] + $0.encoded }
         }
     }
 
@@ -75,6 +84,14 @@ extension GroupRecord {
     ///
     /// Allocates no more than a constant times the bytes' size.
     public init(key: [UInt8], value: [UInt8]?) throws(GroupRecordError) {
+        if key.starts(with: [Self.version, 5]) {
+            let (group, id) = try Self.decode(key, "the key", Self.memberKey)
+            let member = try value.map { bytes throws(GroupRecordError) in
+                try Self.decode(bytes, "the member", ConsumerMemberMetadata.read)
+            }
+            self = .consumerMember(group: group, id: id, member)
+            return
+        }
         // Only these kinds have a known layout.
         if key.count >= 2, key[0] == Self.version, ![1, 2, 4].contains(key[1]) {
             throw .unknownKind(key[1])
@@ -85,6 +102,12 @@ extension GroupRecord {
                 try Self.decode(bytes, "the pending offset", Self.pendingOffset)
             }
             self = .pending(group: group, partition, producerID: producerID, offset)
+            return
+        }
+        if partition == nil, let value, value.first == Self.consumerGroupVersion {
+            let metadata = try Self.decode(
+                value, "the group", version: Self.consumerGroupVersion, ConsumerGroupMetadata.read)
+            self = .consumerGroup(id: group, metadata)
             return
         }
         guard let partition else {
@@ -102,7 +125,7 @@ extension GroupRecord {
 
     /// Checks the version, and reads the fields behind it, which must fill the bytes.
     private static func decode<Value>(
-        _ bytes: [UInt8], _ what: String,
+        _ bytes: [UInt8], _ what: String, version: UInt8 = GroupRecord.version,
         _ fields: (inout ByteReader) throws(ByteReader.Malformed) -> Value
     ) throws(GroupRecordError) -> Value {
         if let found = bytes.first, found != version { throw .unknownVersion(found) }
@@ -116,6 +139,13 @@ extension GroupRecord {
             let position = bytes.count - reader.remainingCount
             throw .malformed("\(what) is invalid at byte \(position) of \(bytes.count)")
         }
+    }
+
+    private static func memberKey(
+        _ reader: inout ByteReader
+    ) throws(ByteReader.Malformed) -> (group: String, id: String) {
+        _ = try reader.integer(UInt8.self)
+        return (try reader.requiredText(), try reader.requiredText())
     }
 
     /// Reads a key: the group, the partition of an offset, and the producer id of a pending one.
@@ -239,30 +269,30 @@ extension GroupRecord {
 
 extension [UInt8] {
     /// Appends a text of at most 65,534 bytes.
-    fileprivate mutating func appendText(_ text: String) {
+    mutating func appendText(_ text: String) {
         let size = text.utf8.count
         precondition(size < Int(UInt16.max), "a text of \(size) bytes")
         appendBigEndian(UInt16(size))
         append(contentsOf: text.utf8)
     }
 
-    fileprivate mutating func appendOptionalText(_ text: String?) {
+    mutating func appendOptionalText(_ text: String?) {
         if let text { appendText(text) } else { appendBigEndian(UInt16.max) }
     }
 
-    fileprivate mutating func appendBlob(_ blob: [UInt8]) {
+    mutating func appendBlob(_ blob: [UInt8]) {
         appendBigEndian(UInt32(blob.count))
         append(contentsOf: blob)
     }
 }
 
 extension ByteReader {
-    fileprivate mutating func requiredText() throws(Malformed) -> String {
+    mutating func requiredText() throws(Malformed) -> String {
         guard let text = try optionalText() else { throw Malformed() }
         return text
     }
 
-    fileprivate mutating func optionalText() throws(Malformed) -> String? {
+    mutating func optionalText() throws(Malformed) -> String? {
         let size = try integer(UInt16.self)
         guard size != .max else { return nil }
         guard let text = String(validating: try fixed(Int(size)), as: UTF8.self) else {
@@ -271,7 +301,7 @@ extension ByteReader {
         return text
     }
 
-    fileprivate mutating func blob() throws(Malformed) -> [UInt8] {
+    mutating func blob() throws(Malformed) -> [UInt8] {
         try fixed(Int(try integer(UInt32.self)))
     }
 }

@@ -11,6 +11,10 @@ public enum GroupRecord: Sendable, Equatable {
     case offset(group: String, TopicPartition, CommittedOffset?)
     /// The offset that a producer's open transaction has written; `nil` once that has ended.
     case pending(group: String, TopicPartition, producerID: Int64, PendingOffset?)
+    /// A group with the consumer protocol; it has the key of ``group(id:_:)``, and replaces that.
+    case consumerGroup(id: String, ConsumerGroupMetadata)
+    /// A member of such a group; `nil` if it was removed.
+    case consumerMember(group: String, id: String, ConsumerMemberMetadata?)
 
     var isPending: Bool { if case .pending = self { true } else { false } }
 }

@@ -53,6 +53,8 @@ public enum GroupRequest: Sendable, Equatable {
     case listGroups(ListGroups)
     case deleteGroups(DeleteGroups)
     case offsetDelete(OffsetDelete)
+    case consumerHeartbeat(ConsumerHeartbeat)
+    case describeConsumerGroups(DescribeConsumerGroups)
 }
 
 /// An answer of the coordinator; its case is the request's.
@@ -67,13 +69,15 @@ public enum GroupResponse: Sendable, Equatable {
     case listGroups(ListGroups.Answer)
     case deleteGroups(DeleteGroups.Answer)
     case offsetDelete(OffsetDelete.Answer)
+    case consumerHeartbeat(ConsumerHeartbeat.Answer)
+    case describeConsumerGroups(DescribeConsumerGroups.Answer)
 }
 
 /// An event of a group, for logs and counters.
 public enum GroupObservation: Sendable, Equatable {
     /// Members were asked to join again.
     case rebalanceBegan(group: String, generation: Int32, reason: RebalanceReason)
-    /// All members have joined.
+    /// All members have joined, or the coordinator has computed a target assignment.
     case generationBegan(group: String, generation: Int32, memberCount: Int, protocolName: String)
     /// Every member can have its assignment.
     case becameStable(group: String, generation: Int32)
@@ -91,21 +95,22 @@ public enum GroupObservation: Sendable, Equatable {
 
 /// Why members were asked to join again.
 public enum RebalanceReason: String, Sendable, Equatable {
-    case memberJoined = "a member joined"
-    case memberRejoined = "a member asked for it"
-    case memberLeft = "a member left"
-    case memberExpired = "a member was not heard of"
-    case memberDidNotSync = "a member did not fetch its assignment"
-    case assignmentNotStored = "the assignment could not be stored"
+    case memberJoined = "member joined"
+    case memberRejoined = "member rejoined"
+    case memberLeft = "member left"
+    case memberExpired = "member timed out"
+    case memberDidNotSync = "member did not send SyncGroup"
+    case assignmentNotStored = "failed to store the assignment"
 }
 
 /// Why a member is no longer in a group.
 public enum MemberRemovalReason: String, Sendable, Equatable {
-    case left = "it left"
-    case sessionTimeout = "its session timed out"
-    case rebalanceTimeout = "it did not join again in time"
-    case syncTimeout = "it did not fetch its assignment in time"
-    case replaced = "another took over its instance id"
-    case connectionClosed = "its connection closed while it joined"
-    case groupFull = "the group is full"
+    case left = "left the group"
+    case sessionTimeout = "session timeout expired"
+    case rebalanceTimeout = "rebalance timeout expired"
+    case syncTimeout = "SyncGroup not received in time"
+    case replaced = "replaced by a member with the same instance id"
+    case connectionClosed = "connection closed during JoinGroup"
+    case groupFull = "group size limit reached"
+    case epochOverflow = "group epoch limit reached"
 }

@@ -20,6 +20,11 @@ extension GroupRequest {
                             groupID: $0, error: error, state: .dead, protocolType: "",
                             protocolName: "", members: [])
                     }))
+        case .consumerHeartbeat: .consumerHeartbeat(ConsumerHeartbeat.Answer(error: error))
+        case .describeConsumerGroups(let request):
+            .describeConsumerGroups(
+                DescribeConsumerGroups.Answer(
+                    groups: request.groupIDs.map { .init(groupID: $0, error: error) }))
         case .listGroups: .listGroups(ListGroups.Answer(error: error, groups: []))
         case .deleteGroups(let request):
             .deleteGroups(DeleteGroups.Answer(errors: request.groupIDs.map { _ in error }))

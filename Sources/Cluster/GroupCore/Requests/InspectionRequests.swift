@@ -45,8 +45,6 @@ public struct ListGroups: Sendable, Equatable {
     /// Names of states to list, in upper or lower case; all if empty.
     public var states: [String]
     /// Names of group types to list, in upper or lower case; all if empty.
-    ///
-    /// Every group here is `classic`.
     public var types: [String]
 
     public init(states: [String] = [], types: [String] = []) {
@@ -60,6 +58,7 @@ public struct ListGroups: Sendable, Equatable {
         public var protocolType: String
         public var state: GroupState
         public var memberCount: Int
+        public var type = GroupType.classic
     }
 
     /// The groups, sorted by id.
@@ -73,7 +72,8 @@ public struct ListGroups: Sendable, Equatable {
             self.groups = groups
         }
 
-        /// The type of every group, as the protocol names it.
+        /// The name of the classic type.
+        @available(*, deprecated, message: "use the type of each group")
         public static let type = "classic"
     }
 }
@@ -100,8 +100,14 @@ public struct GroupOverview: Sendable, Equatable {
         public var instanceID: String?
         public var clientID: String
         public var clientHost: String
-        /// Sorted by topic and number; empty unless the group is stable and its type is `consumer`.
+        /// Sorted by topic and number; in a classic group, only for consumers and while it is stable.
         public var partitions: [TopicPartition]
+        public var type = GroupType.classic
+        /// `nil` in a classic group, where the following fields are empty.
+        public var epoch: Int32?
+        public var target: [TopicPartition] = []
+        public var topics: [String] = []
+        public var pattern: String?
     }
 
     /// The committed offset of a partition.
@@ -113,12 +119,17 @@ public struct GroupOverview: Sendable, Equatable {
     public var groupID: String
     public var state: GroupState
     public var protocolType: String
+    /// The protocol of the generation, or the assignor.
     public var protocolName: String
+    /// The generation, or the group epoch.
     public var generation: Int32
     /// Sorted by member id.
     public var members: [Member]
     /// Sorted by topic and number.
     public var commits: [Commit]
+    public var type = GroupType.classic
+    /// `nil` in a classic group.
+    public var assignmentEpoch: Int32?
 }
 
 /// A partition by its topic's name.

@@ -59,7 +59,7 @@ public struct OffsetCommit: Sendable, Equatable {
     }
 
     public var groupID: String
-    /// -1 for tools, and for consumers that are no members of the group.
+    /// The generation or member epoch; -1 for tools and for consumers outside of the group.
     public var generation: Int32
     public var memberID: String
     public var instanceID: String?
@@ -108,6 +108,9 @@ public struct OffsetFetch: Sendable, Equatable {
     public var groupID: String
     /// `nil` for all that the group has committed.
     public var topics: [Topic]?
+    /// The member of the consumer protocol that asks; `nil` and -1 for other clients.
+    public var memberID: String?
+    public var memberEpoch: Int32 = -1
     /// Whether to mark the offsets that an open transaction has written too.
     package var requiresStable = false
 

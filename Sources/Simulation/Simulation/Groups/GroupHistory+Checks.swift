@@ -164,7 +164,7 @@ extension GroupHistory {
                 throw Violation(
                     "\(memberID) is taken for dead \(now - heard.time) ms after it was heard of")
             }
-        case .left, .connectionClosed, .groupFull: break
+        case .left, .connectionClosed, .groupFull, .epochOverflow: break
         }
         models[group].heardOf[memberID] = nil
     }

@@ -152,8 +152,8 @@ extension GroupHistory {
             case .offset(let group, let partition, _):
                 models[Self.number(group)].partitions[Int(partition.partition)]
                     .settle(append.token)
-            // These histories have no transactions.
-            case .pending: break
+            // These histories have no transactions, and only classic members.
+            case .pending, .consumerGroup, .consumerMember: break
             }
         }
     }
@@ -271,7 +271,8 @@ extension GroupRequest {
         case .offsetFetch(let request): GroupHistory.number(request.groupID)
         case .offsetDelete(let request): GroupHistory.number(request.groupID)
         case .deleteGroups(let request): request.groupIDs.first.map(GroupHistory.number) ?? 0
-        case .describeGroups, .listGroups: 0
+        case .consumerHeartbeat(let request): GroupHistory.number(request.groupID)
+        case .describeGroups, .describeConsumerGroups, .listGroups: 0
         }
     }
 
@@ -288,6 +289,9 @@ extension GroupRequest {
         case .offsetDelete: "OffsetDelete"
         case .deleteGroups: "DeleteGroups"
         case .describeGroups: "DescribeGroups"
+        case .consumerHeartbeat(let request):
+            "ConsumerGroupHeartbeat \(request.memberEpoch) of \(request.memberID)"
+        case .describeConsumerGroups: "ConsumerGroupDescribe"
         case .listGroups: "ListGroups"
         }
     }

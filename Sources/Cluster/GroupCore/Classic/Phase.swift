@@ -7,10 +7,9 @@
 ///   empty ──────────────────▶ preparing ──────────────────────────────────▶ completing
 ///     ▲                        ▲  │                                          │      │
 ///     │      no member is left │  │    a member joins, leaves or dies        │      │ the leader's
-///     ├────────────────────────┼──┘◀─────────────────────────────────────────┘      │ assignment
-///     │                        └─────────────────────────────── stable ◀────────────┘ is durable
-///     ▼ deleted                     likewise
-///   dead
+///     └────────────────────────┼──┘◀─────────────────────────────────────────┘      │ assignment
+///                              └─────────────────────────────── stable ◀────────────┘ is durable
+///                                   likewise
 /// ```
 enum Phase: Sendable {
     /// The group has no members since this monotonic time.
@@ -18,8 +17,6 @@ enum Phase: Sendable {
     case preparing(Preparing)
     case completing(Completing)
     case stable(Stable)
-    /// The group is being deleted; if that fails, it is empty again.
-    case dead
 
     /// A rebalance is running: members must join.
     struct Preparing: Sendable {
@@ -69,7 +66,6 @@ enum Phase: Sendable {
         case .preparing: .preparingRebalance
         case .completing: .completingRebalance
         case .stable: .stable
-        case .dead: .dead
         }
     }
 
@@ -77,7 +73,7 @@ enum Phase: Sendable {
         switch self {
         case .completing(let completing): completing.agreement
         case .stable(let stable): stable.agreement
-        case .empty, .preparing, .dead: nil
+        case .empty, .preparing: nil
         }
     }
 }

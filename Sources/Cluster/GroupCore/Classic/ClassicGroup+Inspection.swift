@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Descriptions of a group for clients and tools.
-extension Group {
+extension ClassicGroup {
     var description: DescribeGroups.Group {
         let agreement: Phase.Agreement? =
             if case .stable(let stable) = phase { stable.agreement } else { nil }
@@ -35,10 +35,6 @@ extension Group {
                     memberID: member.id, instanceID: member.instanceID,
                     clientID: member.clientID, clientHost: member.clientHost,
                     partitions: assignment?.partitions.sorted() ?? []))
-        }
-        offsets.walk { partition, committed in
-            overview.commits.append(
-                GroupOverview.Commit(partition: partition, committed: committed))
         }
         return overview
     }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Rebalances: the way from one generation to the next.
-extension Group {
+extension ClassicGroup {
     /// Starts a rebalance, unless one is running; ends it at once if all members have joined.
     mutating func beginRebalance(_ reason: RebalanceReason, _ turn: inout Turn) {
         let deadline: Int64
         var initial: Phase.Initial?
         var leaderID: String?
         switch phase {
-        case .dead: return
         case .preparing: return endRebalanceIfAllJoined(&turn)
         case .empty:
             let delay = turn.settings.initialRebalanceDelay
@@ -107,7 +106,7 @@ extension Group {
         advanceGeneration()
         enter(.empty(since: turn.now), turn)
         turn.observe(.becameEmpty(group: id, generation: generation))
-        append([.group(id: id, metadata())], .emptiness(group: id), &turn)
+        turn.append([.group(id: id, metadata())], .emptiness(group: id))
     }
 
     private mutating func advanceGeneration() {
@@ -153,7 +152,7 @@ extension Group {
         switch reason {
         case .left, .connectionClosed: beginRebalance(.memberLeft, &turn)
         case .syncTimeout: beginRebalance(.memberDidNotSync, &turn)
-        case .sessionTimeout, .rebalanceTimeout, .replaced, .groupFull:
+        case .sessionTimeout, .rebalanceTimeout, .replaced, .groupFull, .epochOverflow:
             beginRebalance(.memberExpired, &turn)
         }
     }
@@ -199,10 +198,7 @@ extension Group {
             expire(unsynced: completing.unsynced.keys, &turn)
         case .stable(let stable) where stable.syncDeadline <= turn.now && !stable.unsynced.isEmpty:
             expire(unsynced: stable.unsynced.keys, &turn)
-        case .preparing, .completing, .stable, .empty, .dead: break
-        }
-        if let removalTime = removalTime(turn.settings), removalTime <= turn.now {
-            delete(.removal(group: id), &turn)
+        case .preparing, .completing, .stable, .empty: break
         }
         // Some timers that were set on the way may be obsolete.
         turn.wakeTime = deadline
@@ -228,7 +224,7 @@ extension Group {
         case .completing(let completing): deadline = min(deadline, completing.syncDeadline)
         case .stable(let stable) where !stable.unsynced.isEmpty:
             deadline = min(deadline, stable.syncDeadline)
-        case .stable, .empty, .dead: break
+        case .stable, .empty: break
         }
         return deadline == .max ? nil : deadline
     }

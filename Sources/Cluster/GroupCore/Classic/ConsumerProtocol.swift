@@ -4,15 +4,18 @@ internal import Bytes
 
 /// The subscription that a consumer sends when it joins: the topics it wants.
 ///
-/// The format belongs to the clients; this reads the part that all versions share. All numbers are
+/// The format belongs to the clients; this reads the fields up to version 1. All numbers are
 /// big endian:
 ///
 /// ```
-/// i16 version, i32 count, count × (i16 length, topic), other fields of the version
+/// i16 version, i32 count, count × (i16 length, topic), user data,
+/// from version 1 on: owned partitions as in an assignment, other fields of the version
 /// ```
 public struct ConsumerSubscription: Sendable, Equatable {
     /// In the order of the bytes.
     public var topics: [String]
+    /// The partitions that a cooperative consumer keeps while it joins; `nil` if they are malformed.
+    public var owned: [TopicPartition]? = []
 
     /// Decodes a subscription; `nil` if the bytes are malformed.
     ///
@@ -27,6 +30,7 @@ public struct ConsumerSubscription: Sendable, Equatable {
             guard let topic = reader.text() else { return nil }
             topics.append(topic)
         }
+        if version > 0 { owned = reader.skipBlob() == nil ? nil : reader.partitions() }
     }
 }
 
@@ -38,6 +42,8 @@ public struct ConsumerSubscription: Sendable, Equatable {
 public struct ConsumerAssignment: Sendable, Equatable {
     /// In the order of the bytes.
     public var partitions: [TopicPartition]
+    /// Whether the leader has added data that only its assignor understands.
+    public var hasUserData: Bool
 
     /// Decodes an assignment; `nil` if the bytes are malformed.
     ///
@@ -45,17 +51,23 @@ public struct ConsumerAssignment: Sendable, Equatable {
     public init?(_ bytes: [UInt8]) {
         var reader = ConsumerBytes(bytes)
         guard let version = reader.integer(Int16.self), version >= 0,
-            let topicCount = reader.integer(Int32.self), topicCount >= 0
+            let partitions = reader.partitions()
         else { return nil }
-        partitions = []
-        for _ in 0..<topicCount {
-            guard let topic = reader.text(), let count = reader.integer(Int32.self), count >= 0
-            else { return nil }
-            for _ in 0..<count {
-                guard let partition = reader.integer(Int32.self) else { return nil }
-                partitions.append(TopicPartition(topic: topic, partition: partition))
-            }
+        self.partitions = partitions
+        hasUserData = (reader.skipBlob() ?? 0) > 0
+    }
+
+    /// Encodes an assignment in version 0, which every consumer reads, with empty user data.
+    public static func encode(_ topics: [TopicAssignment]) -> [UInt8] {
+        var bytes: [UInt8] = [0, 0]
+        bytes.appendBigEndian(Int32(topics.count))
+        for topic in topics {
+            bytes.appendText(topic.name)
+            bytes.appendBigEndian(Int32(topic.partitions.count))
+            for partition in topic.partitions { bytes.appendBigEndian(partition) }
         }
+        bytes.appendBlob([])
+        return bytes
     }
 }
 
@@ -83,5 +95,28 @@ private struct ConsumerBytes {
         else { return nil }
         defer { position += Int(length) }
         return String(validating: bytes[position..<(position + Int(length))], as: UTF8.self)
+    }
+
+    /// Skips bytes with an i32 length, which is negative for null, and returns their count.
+    mutating func skipBlob() -> Int? {
+        guard let length = integer(Int32.self), length <= bytes.count - position else { return nil }
+        let count = max(Int(length), 0)
+        position += count
+        return count
+    }
+
+    mutating func partitions() -> [TopicPartition]? {
+        guard let topicCount = integer(Int32.self), topicCount >= 0 else { return nil }
+        var partitions: [TopicPartition] = []
+        for _ in 0..<topicCount {
+            guard let topic = text(), let count = integer(Int32.self), count >= 0 else {
+                return nil
+            }
+            for _ in 0..<count {
+                guard let partition = integer(Int32.self) else { return nil }
+                partitions.append(TopicPartition(topic: topic, partition: partition))
+            }
+        }
+        return partitions
     }
 }

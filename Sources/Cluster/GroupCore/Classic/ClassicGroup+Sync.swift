@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Syncs, heartbeats and departures of members.
-extension Group {
+extension ClassicGroup {
     mutating func sync(_ id: RequestID, _ request: SyncGroup, _ turn: inout Turn) {
         func refuse(_ error: GroupError) {
             turn.answer(id, .syncGroup(SyncGroup.Answer(error: error)))
@@ -11,7 +11,7 @@ extension Group {
             return refuse(.unknownMemberID)
         }
         switch phase {
-        case .empty, .dead: refuse(.unknownMemberID)
+        case .empty: refuse(.unknownMemberID)
         case .preparing: refuse(.rebalanceInProgress)
         case .stable(var stable):
             stable.unsynced.remove(request.memberID)
@@ -27,9 +27,9 @@ extension Group {
                     return refuse(.groupMaxSizeReached)
                 }
                 completing.assignments = assignments
-                append(
+                turn.append(
                     [.group(id: self.id, metadata(assignments: assignments))],
-                    .assignments(group: self.id, generation: generation), &turn)
+                    .assignments(group: self.id, generation: generation))
             }
             completing.unsynced.remove(request.memberID)
             phase = .completing(completing)
@@ -40,7 +40,6 @@ extension Group {
     }
 
     private func refusal(of request: SyncGroup) -> GroupError? {
-        if case .dead = phase { return .coordinatorNotAvailable }
         if let error = refusal(ofMember: request.memberID, instanceID: request.instanceID) {
             return error
         }
@@ -108,13 +107,12 @@ extension Group {
 
     /// Handles a heartbeat; returns an error if the member must act.
     mutating func heartbeat(_ request: Heartbeat, _ turn: inout Turn) -> GroupError? {
-        if case .dead = phase { return .coordinatorNotAvailable }
         if let error = refusal(ofMember: request.memberID, instanceID: request.instanceID) {
             return error
         }
         guard request.generation == generation else { return .illegalGeneration }
         switch phase {
-        case .empty, .dead: return .unknownMemberID
+        case .empty: return .unknownMemberID
         case .completing, .stable:
             touch(request.memberID, &turn)
             return nil
@@ -126,9 +124,6 @@ extension Group {
 
     /// Removes members at their request.
     mutating func leave(_ request: LeaveGroup, _ turn: inout Turn) -> LeaveGroup.Answer {
-        if case .dead = phase {
-            return LeaveGroup.Answer(error: .coordinatorNotAvailable)
-        }
         var answer = LeaveGroup.Answer()
         var leaving: [String] = []
         for leaver in request.members {

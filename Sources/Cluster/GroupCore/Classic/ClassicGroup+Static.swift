@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Static members, which keep their place over restarts (KIP-345, KIP-814).
-extension Group {
+extension ClassicGroup {
     /// Gives a new id to a static member that came back without its id, and fences the old one.
     ///
     /// In a stable group, a member with the same subscription takes over the assignment of its old
@@ -31,9 +31,9 @@ extension Group {
                 group: self.id, generation: generation, request: id, newID: newID,
                 replaced: old,
                 supportsSkippingAssignment: request.supportsSkippingAssignment)
-            append(
-                [.group(id: self.id, metadata())], .replacement(replacement), &turn)
-        case .empty, .preparing, .completing, .stable, .dead:
+            turn.append(
+                [.group(id: self.id, metadata())], .replacement(replacement))
+        case .empty, .preparing, .completing, .stable:
             beginRebalance(.memberRejoined, &turn)
         }
     }
@@ -92,7 +92,7 @@ extension Group {
             if stable.agreement.leaderID == oldID { stable.agreement.leaderID = newID }
             stable.unsynced = renamed(stable.unsynced)
             phase = .stable(stable)
-        case .empty, .dead: break
+        case .empty: break
         }
     }
 

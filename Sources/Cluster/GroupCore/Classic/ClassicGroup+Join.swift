@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Requests to join, and the checks of who may.
-extension Group {
-    /// The longest id or name in a request, in bytes; each is stored in every record of the group.
-    static let textSizeMax = 1024
+extension ClassicGroup {
     /// The most protocols that a member may offer; each is compared with those of all other
     /// members.
     static let protocolsMax = 64
 
     /// Checks a request without regard to the group; `nil` if it is valid.
     static func refusal(of request: JoinGroup, _ settings: GroupSettings) -> GroupError? {
-        guard !request.groupID.isEmpty, request.groupID.utf8.count <= textSizeMax else {
+        guard !request.groupID.isEmpty, request.groupID.utf8.count <= Group.textSizeMax else {
             return .invalidGroupID
         }
         guard request.sessionTimeout >= settings.sessionTimeoutMin,
@@ -23,8 +21,8 @@ extension Group {
             request.instanceID ?? "", request.clientID, request.clientHost, request.protocolType,
         ]
         guard request.protocols.count <= protocolsMax,
-            texts.allSatisfy({ $0.utf8.count <= textSizeMax }),
-            request.protocols.allSatisfy({ $0.name.utf8.count <= textSizeMax })
+            texts.allSatisfy({ $0.utf8.count <= Group.textSizeMax }),
+            request.protocols.allSatisfy({ $0.name.utf8.count <= Group.textSizeMax })
         else { return .invalidRequest }
         return nil
     }
@@ -51,7 +49,6 @@ extension Group {
 
     /// Checks a request against the group's state; `nil` if the member may join.
     private mutating func refusal(of request: JoinGroup, _ turn: inout Turn) -> GroupError? {
-        if case .dead = phase { return .coordinatorNotAvailable }
         let known = request.instanceID.flatMap { instances[$0] } ?? request.memberID
         guard accepts(known, turn.settings) else {
             remove([request.memberID], .groupFull, .groupMaxSizeReached, &turn)
@@ -72,7 +69,7 @@ extension Group {
     /// and the last members to return may find the group full.
     private func accepts(_ memberID: String, _ settings: GroupSettings) -> Bool {
         switch phase {
-        case .empty, .dead: true
+        case .empty: true
         case .preparing:
             members[memberID]?.joinRequest != nil || waitingJoinCount < settings.membersMax
         case .completing, .stable:
@@ -92,7 +89,7 @@ extension Group {
     private mutating func joinUnknown(
         _ id: RequestID, _ request: JoinGroup, _ turn: inout Turn
     ) {
-        let newID = turn.makeMemberID(request)
+        let newID = turn.makeMemberID(request.instanceID ?? request.clientID)
         if let instanceID = request.instanceID {
             if let oldID = instances[instanceID] {
                 replace(oldID, by: newID, id, request, &turn)
@@ -157,7 +154,7 @@ extension Group {
         case .completing: true
         case .stable(let stable):
             stable.agreement.leaderID != member.id && member.waiting == .nothing
-        case .empty, .preparing, .dead: false
+        case .empty, .preparing: false
         }
     }
 
