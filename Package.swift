@@ -344,7 +344,8 @@ let package = Package(
         module(
             "Simulation/Simulation",
             [
-                "SimulationCore", "GroupCore", "Replication", "RaftCore", "CommitLog",
+                "SimulationCore", "GroupCore", "Participation", "Replication", "RaftCore",
+                "CommitLog",
                 "SimulatedDisk", "Disk", "Records", "Positions", deque,
             ]),
         module(
@@ -384,6 +385,7 @@ let package = Package(
                 "Measuring", "CordwoodTesting", "LogAPI", "Agent", "ClusterCore", "PosixDisk",
                 "Records", grpcCore, grpcTransport, swiftProtobuf, nioPosix, logging,
             ]),
+        benchmark("bench-groups", in: "Groups", ["Measuring", "GroupCore"]),
         benchmark("bench-gossip", in: "Gossip", ["Measuring", "Membership", "SerfCore", logging]),
 
         // Tests
