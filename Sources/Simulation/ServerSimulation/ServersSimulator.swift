@@ -14,6 +14,8 @@ public struct ServersOptions: RunOptions {
     public var compacts: Bool?
     /// Whether transactional producers run; drawn from the seed if `nil`.
     public var hasTransactions: Bool?
+    /// Whether the members of a consumer group run.
+    public var hasGroups = false
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -41,6 +43,8 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case transactionCommitted, transactionAborted, transactionTimedOut, producerFenced
     case delayedEndRefused, transactionOffsetsChecked, orphanEnded
     case stopsTookTurns
+    case partitionRevoked, sessionExpired, rebalanceTimedOut, mixedGroup
+    case memberCommitted, commitFenced
 }
 
 /// The result of a run.

@@ -46,6 +46,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Run transactional producers in every run.")
     var transactions = false
 
+    @Flag(help: "Run a consumer group with members of both protocols.")
+    var groups = false
+
     @Flag(help: "Print each event.")
     var verbose = false
 
@@ -77,9 +80,14 @@ extension Servers: SeededCommand {
     static let faults = "acts"
 
     var arguments: [String] {
-        ["servers"] + (servers.map { ["--servers", "\($0)"] } ?? []) + (noWal ? ["--no-wal"] : [])
-            + (shards.map { ["--shards", "\($0)"] } ?? []) + (compact ? ["--compact"] : [])
-            + (transactions ? ["--transactions"] : [])
+        var arguments = ["servers"]
+        if let servers { arguments += ["--servers", "\(servers)"] }
+        if let shards { arguments += ["--shards", "\(shards)"] }
+        let flags = [
+            ("--no-wal", noWal), ("--compact", compact), ("--transactions", transactions),
+            ("--groups", groups),
+        ]
+        return arguments + flags.filter(\.1).map(\.0)
     }
 
     var options: [ServersOptions] {
@@ -89,6 +97,7 @@ extension Servers: SeededCommand {
         options.shardCount = shards
         options.compacts = compact ? true : nil
         options.hasTransactions = transactions ? true : nil
+        options.hasGroups = groups
         options.leftOut = leaveOut.numbers
         return [options]
     }

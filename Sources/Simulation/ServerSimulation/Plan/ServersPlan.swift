@@ -56,6 +56,8 @@ struct ServersPlan {
     let compaction: CompactionPlan?
     /// Whether transactional producers run beside the others.
     let hasTransactions: Bool
+    /// Whether the members of a consumer group run.
+    let hasGroups: Bool
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, _ options: ServersOptions) {
@@ -103,6 +105,7 @@ struct ServersPlan {
         journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
         compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
         hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
+        hasGroups = options.hasGroups
     }
 
     /// Limits so small that each is reached.

@@ -23,6 +23,8 @@ final class CoordinatorHost {
         let term: Term
         var node: JointNode
         var callers: [RequestID: (JointCore.Response?) -> Void] = [:]
+        /// The topics that the node was last told of.
+        var topics: [GroupTopic]?
         let timer: Alarm
 
         init(_ group: GroupID, term: Term, node: JointNode, timer: Alarm) {
@@ -114,6 +116,7 @@ final class CoordinatorHost {
         else { return }
         var settings = GroupSettings()
         settings.inquiryInterval = TransactionPort.inquiryInterval
+        settings.sessionTimeoutMin = MemberSession.sessionTimeout
         let core = JointCore(groups: settings, seed: process.random.next())
         var node = JointNode(core, snapshotSizeMin: process.world.plan.groupSnapshotBytes)
         var effects: [JointNode.Effect] = []
@@ -136,6 +139,7 @@ final class CoordinatorHost {
         }
         let tenure = Tenure(group, term: term, node: node, timer: Alarm(process))
         tenures.append(tenure)
+        passTopics(to: tenure)
         perform(effects, of: tenure)
     }
 
@@ -174,6 +178,7 @@ final class CoordinatorHost {
         guard let tenure = tenures.first(where: { $0.group == group }) else {
             return reply(nil, .zero)
         }
+        passTopics(to: tenure)
         requestCount += 1
         let term = tenure.term
         tenure.callers[RequestID(requestCount)] = { reply($0, term) }
@@ -182,6 +187,14 @@ final class CoordinatorHost {
 
     func noteDeletion(of topic: TopicID) {
         for tenure in tenures { pass(.topicDeleted(topic.number), to: tenure) }
+    }
+
+    private func passTopics(to tenure: Tenure, isConfirmed: Bool = false) {
+        guard process.world.plan.hasGroups else { return }
+        let topics = process.groups.topics
+        guard isConfirmed || topics != tenure.topics else { return }
+        tenure.topics = topics
+        pass(.topics(GroupTopics(topics), isConfirmed: isConfirmed), to: tenure)
     }
 
     private func pass(_ input: JointNode.Input, to tenure: Tenure) {
@@ -217,10 +230,14 @@ final class CoordinatorHost {
             case .observe(.transaction(let observation)):
                 process.trace("\(observation)")
                 process.world.transactions.note(observation)
+            case .observe(.group(.memberRemoved(_, let member, let reason))):
+                process.trace("removes member \(member): \(reason)")
+                process.world.ownership.noteRemoval(of: member, because: reason)
             case .observe, .appendFailed, .snapshotFailed: break
             }
         }
-        guard process.world.plan.hasTransactions, let deadline = tenure.node.nextDeadline else {
+        let hasTimers = process.world.plan.hasTransactions || process.world.plan.hasGroups
+        guard hasTimers, let deadline = tenure.node.nextDeadline else {
             return
         }
         tenure.timer.set(after: max(0, deadline - process.time.milliseconds)) {
@@ -260,6 +277,7 @@ final class CoordinatorHost {
                 return process.after(1000) { [self] in confirmDeleted(topics, for: tenure) }
             }
             for topic in topics where !hasTopic(topic) { pass(.topicDeleted(topic), to: tenure) }
+            passTopics(to: tenure, isConfirmed: true)
         }
     }
 

@@ -29,6 +29,7 @@ final class ServerProcess {
     private(set) lazy var coordinators = CoordinatorHost(self)
     private(set) lazy var peers = PeerPort(self)
     private(set) lazy var transactions = TransactionPort(self)
+    private(set) lazy var groups = GroupPort(self)
     private var hasEnded = false
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.

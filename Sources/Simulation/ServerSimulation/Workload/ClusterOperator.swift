@@ -176,6 +176,7 @@ final class ClusterOperator {
         lost = servers
         timeline.trace("servers \(lost.sorted()) are lost")
         world.transactions.mayHaveLost = true
+        world.ownership.mayHaveLost = true
         for group in groups where needs(lost, group) {
             guard let placement = state.placement(of: group) else {
                 world.history.noteLoss(survivors: survivors)

@@ -20,17 +20,21 @@ final class RetryingClient {
     private var connections: [(process: ServerProcess, connection: ClientConnection)] = []
     /// Whether the last attempt waits for its reply.
     private var isWaiting = false
+    /// Whether the client also runs in the idle time and after the faults.
+    private let isPersistent: Bool
 
     /// Milliseconds after which a request is repeated.
     private static let timeout: Int64 = 700
 
-    init(in world: World, random: SplitMix64) {
+    init(in world: World, random: SplitMix64, isPersistent: Bool = false) {
+        self.isPersistent = isPersistent
         self.world = world
         self.random = random
     }
 
     /// Goes on later, unless the faults have ended by then.
     func pause(_ delay: Int64, then resume: @escaping () -> Void) {
+        guard !isPersistent else { return world.timeline.after(delay, resume) }
         world.timeline.after(world.plan.delay(delay, from: world.timeline.now)) { [world] in
             if !world.isCalm { resume() }
         }

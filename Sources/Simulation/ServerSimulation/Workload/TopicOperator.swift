@@ -10,7 +10,7 @@ struct TopicOperator {
     let world: World
     var random: SplitMix64
 
-    private static let names = ["t0", "t1", "t2"]
+    static let names = ["t0", "t1", "t2"]
 
     /// Sends a request to a random server; `then` runs if it succeeds.
     private mutating func request<Value>(

@@ -32,12 +32,14 @@ struct ServersRun {
 
     func run() throws(RunFailure) -> ServersReport {
         begin()
+        let group = plan.hasGroups ? GroupWorkload(in: world) : nil
         timeline.run(until: plan.duration)
         timeline.trace("the faults end")
         world.isCalm = true
         Chaos.end(in: world)
         if plan.repairs.probesHealth { probeHealth() }
         comeToRest()
+        if let group { converge(group) }
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
         // By the seed and last, so that it changes nothing before it.
@@ -136,6 +138,14 @@ struct ServersRun {
             try convergence.checkRest()
         }
         if timeline.failure == nil { Convergence(world).checkContent() }
+    }
+
+    private func converge(_ group: GroupWorkload) {
+        wait(atMost: Self.calmMax, "after the faults") { _ throws(Convergence.Difference) in
+            try group.checkConvergence()
+        }
+        group.end()
+        comeToRest()
     }
 
     private func probeHealth() {

@@ -18,6 +18,7 @@ final class World {
     let records: RecordLedger
     let compactions: CompactionLedger
     let offsets: OffsetLedger
+    let ownership: OwnershipLedger
     let transactions: TransactionLedger
     let replicas: ReplicaLedger
     var random: SplitMix64
@@ -43,6 +44,7 @@ final class World {
         compactions = CompactionLedger(timeline)
         records = RecordLedger(timeline, skewMax: plan.skewMax, compactions: compactions)
         offsets = OffsetLedger(timeline)
+        ownership = OwnershipLedger(timeline)
         transactions = TransactionLedger(timeline, compactions: compactions)
         replicas = ReplicaLedger(timeline)
         history = MetadataHistory(timeline)
