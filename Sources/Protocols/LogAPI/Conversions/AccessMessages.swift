@@ -29,7 +29,7 @@ extension Cordwood_V1_AccessRule {
         AccessRule(
             try word(effect, "effect", AccessRule.Effect.init(kafkaName:)), principal,
             try word(operation, "operation", Operation.init(kafkaName:)),
-            on: try word(resourceType, "type of resource", ResourceKind.init(kafkaName:)),
+            on: try word(resourceType, "resource type", ResourceKind.init(kafkaName:)),
             AccessRule.Pattern(name, isPrefix: prefix), from: host.isEmpty ? "*" : host)
     }
 }
@@ -53,11 +53,11 @@ extension Cordwood_V1_AccessRuleFilter {
         return RuleFilter(
             kind: resourceType.isEmpty
                 ? nil
-                : try word(resourceType, "type of resource", ResourceKind.init(kafkaName:)),
+                : try word(resourceType, "resource type", ResourceKind.init(kafkaName:)),
             name: optional(name),
             nameMatch: nameMatch.isEmpty
                 ? .any
-                : try word(nameMatch, "way to select names", RuleFilter.NameMatch.init(kafkaName:)),
+                : try word(nameMatch, "name match type", RuleFilter.NameMatch.init(kafkaName:)),
             principal: optional(principal), host: optional(host),
             operation: operation.isEmpty
                 ? nil : try word(operation, "operation", Operation.init(kafkaName:)),
@@ -117,7 +117,7 @@ package func word<Value>(
     _ text: String, _ what: String, _ read: (String) -> Value?
 ) throws(Fault) -> Value {
     guard let value = read(text) else {
-        throw Fault(.invalidArgument, "there is no \(what) '\(text.prefix(80))'")
+        throw Fault(.invalidArgument, "unknown \(what) '\(text.prefix(80))'")
     }
     return value
 }

@@ -19,7 +19,7 @@ extension Isolation {
         case .unspecified, .committed: self = .committed
         case .uncommitted: self = .uncommitted
         case .UNRECOGNIZED(let number):
-            throw Fault(.invalidArgument, "there is no isolation \(number)")
+            throw Fault(.invalidArgument, "unknown isolation level \(number)")
         }
     }
 }
