@@ -73,6 +73,14 @@ def stored_forms():
     value = (b"\x01" + (3).to_bytes(4) + bytes(8) + text(b"consumer") + text(b"range")
              + text(b"m-1") + (1).to_bytes(4) + member)
     yield bytes([3, len(group)]) + group + value
+    one = (1).to_bytes(4)
+    value = b"\x02" + one * 2 + bytes(8) + text(b"uniform") + one + topic + text(b"to") + one
+    yield bytes([3, len(group)]) + group + value
+    key = b"\x01\x05" + text(b"gr") + text(b"m-1")
+    value = (b"\x01" + one * 4 + b"\x00" + text(b"c") + text(b"h") + b"\xff\xff" * 5
+             + (one + text(b"to")) * 2 + (one + topic + one + bytes(4)) * 2 + one + b"\x00")
+    yield bytes([3, len(key)]) + key + value
+    yield bytes([2, 0, 1, 80]) + text(b"gr") + settings + bytes(4)
     offset = b"\x01\x02" + text(b"gr") + text(b"to") + bytes(4)
     value = b"\x01" + topic + (9).to_bytes(8) + b"\xff" * 4 + bytes(8) + b"\xff" * 8 + text(b"")
     yield bytes([3, len(offset)]) + offset + value
