@@ -2,13 +2,12 @@
 """Transactions of Kafka's Java client in both protocols, and its calls of administration."""
 
 import contextlib
-import select
 import subprocess
 
 import pytest
 
 from application import SECONDS
-from installation import PROGRAMS
+from java_client import JavaClient
 from transaction_clients import ConfluentProducer, stable_offset
 from transaction_proxy import Proxy
 from transaction_wire import GROUPS, NOT_COORDINATOR, lead, part, settle
@@ -16,31 +15,9 @@ from transaction_wire import GROUPS, NOT_COORDINATOR, lead, part, settle
 FENCED = ("ProducerFencedException", "InvalidProducerEpochException")
 
 
-class Client:
-    """A JVM that makes one call for each line; see programs/Transactions.java."""
-
-    def __init__(self, java, site, topic):
-        self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", *java, PROGRAMS / "Transactions.java",
-             site.kafka, topic], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-
-    def close(self):
-        self.process.kill()
-        self.process.communicate()
-
-    def ask(self, line):
-        print(line, file=self.process.stdin, flush=True)
-        assert select.select([self.process.stdout], [], [], SECONDS)[0], f"no answer to {line}"
-        return self.process.stdout.readline().strip()
-
-    def do(self, *lines):
-        for line in lines:
-            assert self.ask(line) == "ok", line
-
-
 def test_the_client_commits_aborts_is_fenced_and_administrates(java, cluster):
     topic = cluster.create("orders")
-    with contextlib.closing(Client(java, cluster, topic)) as client:
+    with contextlib.closing(JavaClient(java, "Transactions", cluster, topic)) as client:
         client.do("start a", "begin a", "write a one", "offset a 1", "commit a",
                   "begin a", "write a aborted", "offset a 9", "abort a",
                   "begin a", "write a two", "offset a 2")
@@ -77,7 +54,7 @@ def test_a_delayed_end_has_no_effect_also_after_failovers(java, cluster, is_v2):
     # Version 2 repeats its first answer. Otherwise the server hangs up.
     ignored = 0 if is_v2 else None
     with (Proxy(cluster.servers.values(), hides_v2=not is_v2) as proxy,
-          contextlib.closing(Client(java, proxy, topic)) as client):
+          contextlib.closing(JavaClient(java, "Transactions", proxy, topic)) as client):
         lead(cluster, GROUPS, number, home)
         client.do("start a")
         for leaders, answer in (([], ignored), ([away, home], ignored), ([away], NOT_COORDINATOR)):
