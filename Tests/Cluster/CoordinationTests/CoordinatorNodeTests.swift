@@ -94,6 +94,21 @@ struct CoordinatorNodeTests {
         #expect(Owner(GroupCore(seed: 3), log: owner.log).node.core.topicIDs == [1])
     }
 
+    @Test("has its topics confirmed only if it inherits members of the consumer protocol")
+    func confirmsTopics() throws {
+        var owner = Owner(GroupCore(seed: 1))
+        let join = ConsumerHeartbeat(
+            groupID: "g", memberID: "a", memberEpoch: 0, rebalanceTimeout: 1, topics: ["t"])
+        owner.request(.consumerHeartbeat(join))
+        #expect(owner.catchUpCount == 0)
+        let batch = try #require(owner.inFlight.first).batch
+        _ = try owner.log.append(batch)
+        owner = Owner(GroupCore(seed: 2), log: owner.log)
+        #expect(owner.catchUpCount == 1)
+        owner.send(.topics(GroupTopics(), isConfirmed: true))
+        #expect(!owner.node.core.awaitsTopicConfirmation)
+    }
+
     @Test("does not replace the offset of an unknown topic with one of another topic of its name")
     func outdatedMetadata() throws {
         var owner = Owner(GroupCore(seed: 2), log: try ownerWithOffsets().log, topics: [1, 3])

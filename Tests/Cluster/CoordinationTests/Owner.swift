@@ -36,6 +36,7 @@ struct Owner<Core: CoordinatorCore> {
     private(set) var inFlight: [(batch: BatchBuffer, id: BatchID)] = []
     private(set) var answers: [(id: RequestID, response: Core.Response?)] = []
     private(set) var unconfirmed: [UInt128] = []
+    private(set) var catchUpCount = 0
     var errands: [Errand] = []
     private(set) var snapshotCount = 0
     private(set) var snapshotFailureCount = 0
@@ -99,7 +100,9 @@ struct Owner<Core: CoordinatorCore> {
             case .moveLogStart(let start):
                 snapshotCount += 1
                 log.records.removeAll { $0.offset < start }
-            case .confirmDeleted(let topics): unconfirmed += topics
+            case .confirmDeleted(let topics):
+                unconfirmed += topics
+                catchUpCount += 1
             case .snapshotFailed: snapshotFailureCount += 1
             case .errand(let errand): errands.append(errand)
             case .observe, .appendFailed: break

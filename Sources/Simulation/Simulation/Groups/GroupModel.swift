@@ -117,4 +117,11 @@ public enum GroupHistoryEvent: String, CountedEvent {
     case expiries = "expired offsets"
     case pauses = "paused members"
     case closedConnections = "closed connections"
+    case lateHeartbeats = "late heartbeats"
+    case lostPartitionCommits = "commits for lost partitions"
+    case staleCoordinators = "coordinators with stale metadata"
+    case staticRestarts = "restarts of static members"
+    case conversions = "conversions of live groups"
+    case interruptedConversions = "crashes during conversions"
+    case resolvedPatterns = "resolved patterns"
 }

@@ -26,6 +26,16 @@ public enum GroupSabotage: String, Sendable, CaseIterable {
     case replaysBackwards
     /// A starting coordinator ignores the offsets in its log.
     case replaysNoOffsets
+    /// A heartbeat with an old epoch can release partitions.
+    case trustsLateHeartbeats
+    /// A member that never revokes stays in its group.
+    case ignoresRebalanceTimeout
+    /// A transaction can commit with an old epoch for a partition that its member has lost.
+    case takesAnyEpoch
+    /// A transaction cannot commit with an old epoch for a partition that its member has kept.
+    case requiresExactEpoch
+    /// A new coordinator takes its server's topics for current.
+    case trustsStaleTopics
 }
 
 /// The coordinator under test, whose requests and replies a sabotage may alter.

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Runs simulated histories of consumer groups, one for each seed.
+/// Runs simulated histories of consumer groups.
 public enum GroupSimulator {
-    /// Runs one history for each seed, and stops at the first failure.
+    /// Runs a history of each protocol for each seed, and stops at the first failure.
     ///
     /// - Parameters:
     ///   - seeds: The seeds, in order.
     ///   - sabotage: The bug to plant, if any.
-    ///   - report: Called after each history with its seed and digest.
+    ///   - report: Called after each seed with its digest.
     public static func run(
         seeds: Range<UInt64>, sabotage: GroupSabotage? = nil,
         report: (UInt64, UInt64) -> Void = { _, _ in }
@@ -16,8 +16,11 @@ public enum GroupSimulator {
         for seed in seeds {
             var history = GroupHistory(seed: seed, sabotage: sabotage)
             let digest = try history.run()
-            report(seed, digest)
+            var consumers = ConsumerHistory(seed: seed, sabotage: sabotage)
+            let consumersDigest = try consumers.run()
+            report(seed, digest ^ consumersDigest)
             summary.add(seed: seed, digest: digest, counts: history.counts)
+            summary.add(seed: seed, digest: consumersDigest, counts: consumers.counts)
         }
         return summary
     }

@@ -18,7 +18,7 @@ extension TransactionIdentity {
 extension Driver {
     /// Commits an offset in a transaction, whose coordinator grants its ticket by default.
     @discardableResult
-    fileprivate mutating func commit(
+    mutating func commit(
         _ offset: Int64, in transaction: TransactionIdentity, as member: String = "",
         _ generation: Int32 = -1,
         partition: Int32 = 0, grants: Bool = true

@@ -38,6 +38,11 @@ struct GroupHistoryTests {
             (.forgetsFencing, "whom another replaced"),
             (.ignoresHeartbeats, "is taken for dead"),
             (.replaysNoOffsets, "after a restart"),
+            (.trustsLateHeartbeats, "has two owners"),
+            (.ignoresRebalanceTimeout, "has not converged"),
+            (.takesAnyEpoch, "for a lost partition"),
+            (.requiresExactEpoch, "for a kept partition"),
+            (.trustsStaleTopics, "stale metadata revokes"),
         ]
         for (sabotage, message) in expected {
             // The bug may cause a different failure first.
