@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kafka's clients under faults: writers of numbered records, readers, and members of a group.
+"""Kafka's clients under faults: writers of numbered records, and readers.
 
 Each runs in a thread of its own. Errors that a client gives up on are violations, since every fault ends
 long before the clients' deadlines.
 """
 
 import contextlib
+import os
 import sys
 import threading
 import time
@@ -50,7 +51,8 @@ class Client:
         self.thread.join(within)
         if self.thread.is_alive():
             frames = traceback.extract_stack(sys._current_frames().get(self.thread.ident))
-            place = next(frame for frame in reversed(frames) if frame.filename == __file__)
+            place = next(frame for frame in reversed(frames)
+                         if os.path.dirname(frame.filename) == os.path.dirname(__file__))
             self.violations.append(
                 f"{self.name} is still waiting after {within} s without faults: {place.line}")
 
@@ -174,50 +176,3 @@ class Reader(Client):
                     elif message.error().code() == KafkaError._AUTO_OFFSET_RESET:
                         raise KafkaException(message.error())
                     # The client recovers from other errors by itself.
-
-
-class Member(Client):
-    """A member of a consumer group, which commits what it has read. Groups may be away for a while, so
-    that errors of commits count as unknown outcomes."""
-
-    name = "member"
-
-    def __init__(self, cluster, topic, partitions, offsets):
-        super().__init__(cluster, topic, partitions)
-        self.offsets = offsets
-        self.seen = {partition: set() for partition in range(partitions)}
-        self.errors = []
-
-    def run(self):
-        with contextlib.closing(confluent_kafka.Consumer({
-                "bootstrap.servers": self.kafka, "group.id": self.offsets.group,
-                "enable.auto.commit": False, "auto.offset.reset": "earliest",
-                "session.timeout.ms": 6_000, "heartbeat.interval.ms": 500,
-                "fetch.wait.max.ms": 100, **CONNECTION})) as client:
-            client.subscribe([self.topic])
-            while not self.stopped.is_set():
-                positions = {}
-                for message in client.consume(200, 0.3):
-                    if message.error() is None:
-                        self.seen[message.partition()].add(message.offset())
-                        positions[message.partition()] = message.offset() + 1
-                    else:
-                        self.errors.append(message.error())
-                if positions:
-                    self.commit(client, positions)
-
-    def commit(self, client, positions):
-        self.offsets.begin(positions)
-        start = time.monotonic()
-        try:
-            answered = client.commit(asynchronous=False, offsets=[
-                TopicPartition(self.topic, partition, offset)
-                for partition, offset in positions.items()])
-        except KafkaException as error:
-            self.errors.append(error)
-            return
-        self.errors += [place.error for place in answered if place.error]
-        # librdkafka retries a request that has timed out, and does not say so.
-        self.offsets.end(
-            {place.partition: place.offset for place in answered if place.error is None},
-            was_retried=1_000 * (time.monotonic() - start) >= CONNECTION["socket.timeout.ms"])

@@ -31,7 +31,7 @@ from hosts import Cluster  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
 from report import Timeline  # noqa: E402
-from transactions import TransactionalWorkload  # noqa: E402
+from transactions import PROTOCOLS, TransactionalWorkload  # noqa: E402
 from workload import Workload  # noqa: E402
 
 WRITERS = (Idempotent, Plain, KafkaPython, Caller)
@@ -110,11 +110,11 @@ class Run:
 
 def choose_workload(cluster, arguments):
     if arguments.transactions:
-        return TransactionalWorkload(cluster, arguments.seed)
+        return TransactionalWorkload(cluster, arguments.seed, arguments.transactions)
     operators = [kind(cluster, arguments.seed) for kind in OPERATORS]
     if arguments.compaction:
-        return CompactingWorkload(cluster, arguments.seed, WRITERS, operators, members=2)
-    return Workload(cluster, WRITERS, operators, members=2)
+        return CompactingWorkload(cluster, arguments.seed, WRITERS, operators)
+    return Workload(cluster, WRITERS, operators)
 
 
 def parse():
@@ -127,8 +127,9 @@ def parse():
     workloads = parser.add_mutually_exclusive_group()
     workloads.add_argument("--compaction", action="store_true",
                            help="add a compacted topic that is cleaned all the time")
-    workloads.add_argument("--transactions", action="store_true",
-                           help="replace the clients by an exactly-once pipeline, whose workers fail too")
+    workloads.add_argument("--transactions", nargs="?", const="mixed", choices=PROTOCOLS,
+                           help="replace the clients by an exactly-once pipeline, whose workers fail too "
+                                "and use this group protocol (mixed)")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
@@ -165,7 +166,7 @@ def main():
     command = f"scripts/chaos --minutes {arguments.minutes:g} --seed {arguments.seed}" + (
         f" --faults {arguments.faults}" if arguments.faults else "") + (
         " --compaction" if arguments.compaction else "") + (
-        " --transactions" if arguments.transactions else "")
+        f" --transactions {arguments.transactions}" if arguments.transactions else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)
     run = Run(cluster, choose_workload(cluster, arguments))

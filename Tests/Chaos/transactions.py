@@ -22,11 +22,14 @@ import anomalies
 import checker
 import worker
 from anomalies import History, Record
+from groups import CLASSIC, CONSUMER, set_session_timeout
 from load import CONNECTION, SECONDS, Client, Idempotent
 from server import eventually
 from worker import INPUT, MIDDLE, OUTPUT, PARTITIONS, input_of
 
 WORKERS = 3
+# The group protocols that new workers take in turn.
+PROTOCOLS = {CLASSIC: [CLASSIC], CONSUMER: [CONSUMER], "mixed": [CLASSIC, CONSUMER]}
 CALM_SECONDS = (5, 25)
 # SIGUSR1 kills a worker that is still starting.
 EXPECTED_ENDS = (worker.GAVE_UP, -signal.SIGKILL, -signal.SIGALRM, -signal.SIGUSR1)
@@ -53,10 +56,11 @@ class Workers(Client):
 
     name = "workers"
 
-    def __init__(self, cluster, seed, folder):
+    def __init__(self, cluster, seed, folder, protocols):
         super().__init__(cluster, None, PARTITIONS)
         self.chance = random.Random(f"{seed} {self.name}")
         self.folder = folder
+        self.protocols = itertools.cycle(protocols)
         self.numbers = itertools.count()
         self.ids = [f"worker-{slot}" for slot in range(WORKERS)]
         self.current = {}  # slot -> process
@@ -83,7 +87,8 @@ class Workers(Client):
         name = f"{self.ids[slot]}#{next(self.numbers)}"
         self.current[slot] = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", sys.executable, worker.__file__, self.kafka,
-             self.ids[slot], name, self.folder / f"{name}.journal"], stdin=subprocess.DEVNULL)
+             self.ids[slot], name, self.folder / f"{name}.journal", next(self.protocols)],
+            stdin=subprocess.DEVNULL)
         self.processes.append(self.current[slot])
 
     def wait(self, seconds):
@@ -93,7 +98,7 @@ class Workers(Client):
             for process in [one for one in self.processes if one.poll() is not None]:
                 self.processes.remove(process)
                 if process.returncode not in EXPECTED_ENDS:
-                    self.violations.append(f"{process.args[-2]} ended with {process.returncode}")
+                    self.violations.append(f"{process.args[-3]} ended with {process.returncode}")
             for slot, process in list(self.current.items()):
                 if process not in self.processes:
                     self.launch(slot)
@@ -169,12 +174,12 @@ class CommittedReader(Client):
 class TransactionalWorkload:
     """The pipeline. It replaces the usual clients, which keeps the load of long runs light."""
 
-    def __init__(self, cluster, seed):
+    def __init__(self, cluster, seed, protocol):
         self.cluster = cluster
         self.folder = cluster.directory / "history"
         self.folder.mkdir()
         self.feeder = Feeder(cluster, INPUT, PARTITIONS)
-        self.workers = Workers(cluster, seed, self.folder)
+        self.workers = Workers(cluster, seed, self.folder, PROTOCOLS[protocol])
         self.reader = CommittedReader(cluster)
         self.clients = [self.feeder, self.workers, self.reader]
         self.history = History()
@@ -193,6 +198,7 @@ class TransactionalWorkload:
                 topic, PARTITIONS, **{"segment.bytes": str(1 << 20), "segment.ms": "20000"})
 
     def start(self):
+        set_session_timeout(self.cluster, worker.GROUP, worker.SESSION_SECONDS)
         for client in self.clients:
             client.start()
         eventually(lambda: self.reader.outputs, SECONDS, "that the pipeline has output")

@@ -24,6 +24,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "Interop")]
 
 import cluster  # noqa: E402
 from calls import Caller  # noqa: E402
+from groups import CLASSIC, CONSUMER, Member  # noqa: E402
 from launcher import new_addresses  # noqa: E402
 from load import SECONDS, Idempotent  # noqa: E402
 from operators import Rules, Topics  # noqa: E402
@@ -36,6 +37,9 @@ UNREPORTED_LEVEL = 3
 NEW_STORE = "cordwood-store-2"
 # The controller considers raising the level once a second.
 RAISE_SECONDS = 5
+# The default session timeout of Kafka's clients.
+SESSION_SECONDS = 45
+CONSUMER_PROTOCOL_LEVEL = 8
 
 
 class Program(typing.NamedTuple):
@@ -107,7 +111,9 @@ class Upgrade:
     def __init__(self, directory):
         self.directory = directory
         self.began = time.monotonic()
-        self.cluster = self.workload = None
+        self.cluster = self.workload = self.group = None
+        # The members that must see neither an error nor a rebalance.
+        self.undisturbed = []
 
     def say(self, text):
         print(f"{time.monotonic() - self.began:7.1f} s  {text}", flush=True)
@@ -134,6 +140,11 @@ class Upgrade:
             self.check_level_stays(old, "the new program knows more than it has reported")
             self.say("does not apply: the rise of the level, and the old program's refusal of the "
                      "directories; the new program knows no higher level")
+        self.check_clients()
+        self.undisturbed = []
+        self.say("the classic group has had no rebalance")
+        if new.level >= CONSUMER_PROTOCOL_LEVEL:
+            self.convert_group()
         self.finish()
         if is_higher:
             self.check_refusal(old)
@@ -146,9 +157,15 @@ class Upgrade:
         # Old programs lose concurrent changes of settings, so those operators stay out.
         seed = os.environ.get("SEED", 1)
         operators = [kind(self.cluster, seed, is_strict=True) for kind in (Topics, Rules)]
-        self.workload = Workload(self.cluster, (Caller, Idempotent), operators, members=1)
+        self.workload = Workload(
+            self.cluster, (Caller, Idempotent), operators, [CLASSIC], SESSION_SECONDS)
+        [self.group] = self.workload.groups
         self.workload.create_topics()
         self.workload.start()
+        eventually(self.group.is_settled, SECONDS, "that the members share the partitions")
+        self.undisturbed = list(self.group.members)
+        for member in self.undisturbed:
+            member.errors, member.revocations = [], 0
         self.wait_for_progress()
         self.say("three old servers are under load")
 
@@ -169,16 +186,19 @@ class Upgrade:
         def counts():
             return [*(len(writer.acknowledged) for writer in self.workload.writers),
                     *(operator.ledger.count for operator in self.workload.operators),
-                    sum(self.workload.offsets.expected().values())]
+                    sum(self.group.offsets.expected().values())]
         before = counts()
         eventually(lambda: self.found() or all(now > then for now, then in zip(counts(), before)),
                    SECONDS, "that all clients make progress")
         self.check_clients()
 
     def found(self):
-        return self.workload.found() + [f"a call of the consumer group failed: {error}"
-                                        for member in self.workload.members
-                                        for error in member.errors]
+        found = self.workload.found()
+        for member in self.undisturbed:
+            found += [f"a call of the consumer group failed: {error}" for error in member.errors]
+            if member.revocations:
+                found.append("the consumer group has rebalanced")
+        return found
 
     def check_clients(self):
         assert not self.found(), "\n".join(self.found()[:20])
@@ -198,6 +218,14 @@ class Upgrade:
         self.wait_for_progress()
         self.say(f"the level has risen to {new.level}, and each store.id begins with {NEW_STORE}")
 
+    def convert_group(self):
+        member = Member(self.group, CONSUMER).start()
+        self.group.members.append(member)
+        self.workload.clients.append(member)
+        eventually(lambda: self.group.is_settled() and any(member.seen.values()), SECONDS,
+                   "that a member with the consumer protocol gets its share")
+        self.say("a member with the consumer protocol has joined the group")
+
     def finish(self):
         self.workload.end_writing()
         self.workload.compare()
@@ -208,6 +236,8 @@ class Upgrade:
         self.say("all records, offsets and changes are compared")
 
     def check_refusal(self, old):
+        # Programs from before the present format of store.id cannot read the level.
+        reason = "feature level" if old.store == NEW_STORE else "store.id"
         for number, server in self.cluster.servers.items():
             before = contents(server.data)
             server.binary = old.path
@@ -215,7 +245,7 @@ class Upgrade:
             eventually(lambda one=server: not one.is_running() or '"listening"' in one.log(),
                        SECONDS, "that the old program exits")
             assert not server.is_running(), f"the old program has opened {server.data}"
-            assert server.process.returncode > 0 and "store.id" in server.log(), (
+            assert server.process.returncode > 0 and reason in server.log(), (
                 f"the old program has not refused {server.data}:\n{server.log()}")
             changed = sorted({name for name, _ in before.items() ^ contents(server.data).items()})
             assert not changed, f"the old program has changed server {number}: {changed}"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A process that copies records exactly once from `input` to `middle`, and from there to `output`.
 
-    worker.py SERVERS TRANSACTIONAL_ID NAME JOURNAL
+    worker.py SERVERS TRANSACTIONAL_ID NAME JOURNAL GROUP_PROTOCOL
 
 It may be killed at any moment, so it notes writes and commits in its journal before it makes them.
 It writes even while it has no input, so that every fault meets open transactions.
@@ -40,6 +40,8 @@ NO_INPUT = "-"
 GAVE_UP = 3
 CONNECTION = {"log_level": 0, "reconnect.backoff.ms": 50, "reconnect.backoff.max.ms": 500,
               "socket.timeout.ms": 3_000, "topic.metadata.refresh.interval.ms": 5_000}
+CLASSIC = {"session.timeout.ms": SESSION_SECONDS * 1000, "heartbeat.interval.ms": 1_000,
+           "partition.assignment.strategy": "roundrobin"}
 
 
 def input_of(value):
@@ -49,7 +51,7 @@ def input_of(value):
 
 
 class Worker:
-    def __init__(self, servers, transactional_id, name, journal):
+    def __init__(self, servers, transactional_id, name, journal, protocol):
         self.name = name
         self.journal = journal
         self.chance = random.Random(name)
@@ -60,10 +62,9 @@ class Worker:
         self.consumer = confluent_kafka.Consumer({
             "bootstrap.servers": servers, "group.id": GROUP, "enable.auto.commit": False,
             "isolation.level": "read_committed", "auto.offset.reset": "earliest",
-            "session.timeout.ms": SESSION_SECONDS * 1000, "heartbeat.interval.ms": 1_000,
-            "partition.assignment.strategy": "roundrobin", **CONNECTION})
+            "group.protocol": protocol, **(CLASSIC if protocol == "classic" else {}), **CONNECTION})
         self.transaction = None
-        # The offsets that the transaction has read since the last rebalance, by partition.
+        # The offsets that the transaction has read, for each partition that the worker still owns.
         self.offsets = collections.defaultdict(list)
         self.written = []
         self.has_lost_records = False
@@ -95,10 +96,10 @@ class Worker:
     def note_error(self, error):
         self.note("error", error.args[0].name())
 
-    def revoked(self, _consumer, _partitions):
-        """Every rebalance revokes all partitions, and reading resumes at the group's offsets."""
-        self.has_lost_records |= bool(self.offsets)
-        self.offsets.clear()
+    def revoked(self, _consumer, places):
+        """The next owner resumes at the group's offsets, so it reads these records again."""
+        for place in places:
+            self.has_lost_records |= bool(self.offsets.pop((place.topic, place.partition), None))
 
     def read(self):
         messages, deadline = [], time.monotonic() + STEP_SECONDS
@@ -182,9 +183,9 @@ def record_of(message):
 
 
 def main():
-    servers, transactional_id, name, path = sys.argv[1:]
+    servers, transactional_id, name, path, protocol = sys.argv[1:]
     with open(path, "ab", buffering=0) as journal, contextlib.suppress(KafkaException):
-        Worker(servers, transactional_id, name, journal).run()
+        Worker(servers, transactional_id, name, journal, protocol).run()
     return GAVE_UP
 
 

@@ -1,30 +1,28 @@
 # SPDX-License-Identifier: Apache-2.0
 """The clients of a run, and the comparison of their records and changes with the servers'."""
 
-import time
-
 import checker
-from load import SECONDS, Member, Reader
-from offsets import OffsetReader, Offsets
+from groups import CLASSIC, CONSUMER, SESSION_SECONDS, Group
+from load import SECONDS, Reader
 from server import eventually
 
 PARTITIONS = 3
 
 
 class Workload:
-    """Writers, each with a topic of its own, a reader of the first topic, a consumer group on the
-    second one, and operators."""
+    """Writers, each with a topic of its own, a reader of the first topic, a consumer group of each
+    protocol on the second one, and operators."""
 
-    def __init__(self, cluster, writer_kinds, operators, members):
+    def __init__(self, cluster, writer_kinds, operators, protocols=(CLASSIC, CONSUMER),
+                 session_seconds=SESSION_SECONDS):
         self.cluster = cluster
         self.writers = [kind(cluster, kind.name, PARTITIONS) for kind in writer_kinds]
         self.operators = operators
-        self.offsets = Offsets("members")
         self.reader = Reader(cluster, self.writers[0].topic, PARTITIONS)
-        shared = self.writers[1].topic
-        self.members = [Member(cluster, shared, PARTITIONS, self.offsets) for _ in range(members)]
-        self.offset_reader = OffsetReader(cluster, shared, PARTITIONS, self.offsets)
-        self.clients = [*self.writers, self.reader, *self.members, self.offset_reader, *operators]
+        self.groups = [Group(cluster, self.writers[1].topic, PARTITIONS, protocol, session_seconds)
+                       for protocol in protocols]
+        self.clients = [*self.writers, self.reader, *operators,
+                        *(client for group in self.groups for client in group.clients)]
         self.violations = []
 
     def create_topics(self):
@@ -34,6 +32,8 @@ class Workload:
                 writer.topic, PARTITIONS, **{"segment.bytes": str(1 << 20), "segment.ms": "20000"})
 
     def start(self):
+        for group in self.groups:
+            group.configure()
         for client in self.clients:
             client.start()
         eventually(lambda: all(len(writer.times) == PARTITIONS for writer in self.writers), SECONDS,
@@ -41,7 +41,8 @@ class Workload:
 
     def found(self):
         return [*(violation for client in self.clients for violation in client.violations),
-                *self.offsets.violations, *self.violations]
+                *(violation for group in self.groups for violation in group.offsets.violations),
+                *self.violations]
 
     def end_writing(self):
         end([*self.writers, *self.operators])
@@ -50,18 +51,15 @@ class Workload:
         """Reads all records and changes. Without faults, everything has to be done in time."""
         found = {writer.topic: checker.read_all(self.cluster.kafka, writer.topic, PARTITIONS)
                  for writer in self.writers}
-        read, shared = found[self.reader.topic], found[self.offset_reader.topic]
+        read = found[self.reader.topic]
         self.reader.counts = {partition: len(records) for partition, records in read.items()}
         self.reader.end()
-        deadline = time.monotonic() + SECONDS
-        while time.monotonic() < deadline and any(checker.check_members(self.members, shared)):
-            time.sleep(0.1)
-        end([*self.members, self.offset_reader])
+        for group in self.groups:
+            self.violations += group.finish(found[group.topic])
         for writer in self.writers:
             self.violations += checker.check_offsets(writer.topic, found[writer.topic])
             self.violations += checker.check_writer(writer, found[writer.topic])
         self.violations += checker.check_reader(self.reader, read)
-        self.violations += checker.check_members(self.members, shared)
         for operator in self.operators:
             if not operator.violations:
                 operator.check()
@@ -69,7 +67,9 @@ class Workload:
     def summary(self):
         records = ", ".join(f"{len(one.acknowledged)} by {one.name}" for one in self.writers)
         changes = ", ".join(f"{one.ledger.count} of {one.name}" for one in self.operators)
-        return (f"committed offsets were compared {self.offset_reader.answers} times\n"
+        answers = ", ".join(
+            f"{one.offset_reader.answers} times in group {one.protocol}" for one in self.groups)
+        return (f"committed offsets were compared {answers}\n"
                 f"all acknowledged records are there: {records}\n"
                 f"all acknowledged changes are in effect at every server: {changes}")
 
