@@ -54,6 +54,7 @@ extension ConsumerGroup {
     mutating func sync(_ request: SyncGroup, _ turn: inout Turn) -> SyncGroup.Answer {
         do throws(GroupError) {
             var member = try sender(request.memberID, request.instanceID, request.generation)
+            guard request.generation == member.stored.epoch else { throw .rebalanceInProgress }
             let name = member.stored.classicProtocol
             guard request.protocolType ?? Self.protocolType == Self.protocolType,
                 request.protocolName ?? name == name
@@ -74,7 +75,7 @@ extension ConsumerGroup {
         do {
             var member = try sender(request.memberID, request.instanceID, request.generation)
             let mustJoin =
-                member.stored.epoch < target.epoch || member.isRevoking
+                request.generation < max(member.stored.epoch, target.epoch) || member.isRevoking
                 || !freePartitions(for: member).isEmpty
             member.touch(mustAct: mustJoin, &turn)
             update(member)
@@ -103,7 +104,7 @@ extension ConsumerGroup {
     ) throws(GroupError) -> ConsumerMember {
         if let error = members.refusal(of: id, instanceID: instanceID) { throw error }
         guard let member = members[id], member.type == .classic else { throw .unknownMemberID }
-        guard generation == member.stored.epoch else { throw .illegalGeneration }
+        guard member.accepts(epoch: generation, owned: nil) else { throw .illegalGeneration }
         return member
     }
 }

@@ -20,7 +20,9 @@ struct GroupConversion {
         guard classic.members.isEmpty || classic.protocolType == ConsumerGroup.protocolType else {
             throw unsupported("its protocol type is \(classic.protocolType)")
         }
-        let epoch = max(classic.generation, 0)
+        let epoch = min(max(classic.generation, 0), ConsumerGroup.epochMax)
+        // Members may have released partitions by joining. The next epoch fences commits for those.
+        let nextEpoch = classic.phase.name == .preparingRebalance ? epoch + 1 : epoch
         var members: [ConsumerMember] = []
         var reports: [[GroupPartition]] = []
         var held: Set<GroupPartition> = []
@@ -38,6 +40,7 @@ struct GroupConversion {
             member.stored.held = member.stored.target.map {
                 .init(partition: $0, sinceEpoch: epoch)
             }
+            member.enter(nextEpoch)
             members.append(member)
             reports.append(try identify(subscription.owned ?? [], turn))
         }
@@ -49,7 +52,8 @@ struct GroupConversion {
             members[index].stored.held.sort { $0.partition < $1.partition }
         }
         let topics = Set(held.map(\.topicID)).sorted().compactMap { turn.topics[id: $0] }
-        return ConsumerGroup(id: classic.id, epoch: epoch, topics: topics, members: members, &turn)
+        return ConsumerGroup(
+            id: classic.id, epoch: nextEpoch, topics: topics, members: members, &turn)
     }
 
     private func assignment(of member: Member, _ turn: Turn) throws(HeartbeatRefusal)

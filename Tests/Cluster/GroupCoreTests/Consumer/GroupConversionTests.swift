@@ -73,6 +73,19 @@ struct GroupConversionTests {
         #expect(driver.joined(again)?.error == .unknownMemberID)
     }
 
+    @Test("refuses commits for partitions that a waiting join has released")
+    mutating func releasedByJoin() throws {
+        let old = try classicMember(owning: [0, 1, 2, 3], given: assignment("t", [0, 1]))
+        driver.join(handshake: true)
+        driver.join(as: old, metadata: Self.metadata([0, 1]))
+        #expect(driver.beat("n", 0)?.numbers == [2, 3])
+        driver.commit(as: old, 1, partition: 0, to: 9)
+        driver.commit(as: old, 1, partition: 3, to: 9)
+        #expect(driver.offset(partition: 0) == 9)
+        #expect(driver.offset(partition: 3) == -1)
+        #expect(driver.heartbeat(as: old, 1) == .rebalanceInProgress)
+    }
+
     @Test("lets a static member take over from its classic self")
     mutating func staticMember() throws {
         let old = try classicMember(instance: "i")
