@@ -93,8 +93,7 @@ def test_features_have_no_minimum_of_0(wire):
         response = wire.ask(api_versions(version))
         features = {row.name: row for row in response.supported_features or []}
         assert version > 3 or all(row.min_version >= 1 for row in features.values())
-        # It would call for a protocol that is not spoken here.
-        assert "group.version" not in features
+        assert features["group.version"].max_version == 1
 
 
 def test_bytes_behind_a_request_are_ignored(wire, topic):
