@@ -304,10 +304,13 @@ def test_group_settings_act_at_every_server_and_after_a_restart(cluster, name):
         member = RawMember(group, "member").join(topics=[name])
         eventually(lambda: member.beat().interval == 700, SECONDS, "the interval")
     configure(SESSION, "1500")
-    with connected(cluster, name) as member.group:
-        wires = member.group.wires
+    with connected(cluster, name) as group:
+        wires = group.wires
         expected = (NONE, {INTERVAL: "700", SESSION: "1500"})
         eventually(lambda: all(group_configs(wire, name) == expected for wire in wires),
                    SECONDS, "the settings at all servers")
-        assert member.beat().interval == 500, "a third of the session"
-        eventually(lambda: member.group.describe().state == "Empty", SECONDS, "the expiry")
+        # The session may have expired during the restart, so the member joins again.
+        member = RawMember(group, "member")
+        eventually(lambda: member.send(timeout=1000, topics=[name], owned=[]).interval == 500,
+                   SECONDS, "an interval of a third of the session")
+        eventually(lambda: group.describe().state == "Empty", SECONDS, "the expiry")

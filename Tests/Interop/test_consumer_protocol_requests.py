@@ -2,8 +2,11 @@
 """The consumer protocol (KIP-848) on one server: validation, access, feature level, metrics."""
 
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
+from kafka.protocol.admin import DescribeGroupsRequest
 
 from consumer_wire import (
     INVALID_REGULAR_EXPRESSION, UNKNOWN_MEMBER_ID, UNSUPPORTED_ASSIGNOR, RawGroup, RawMember,
@@ -51,6 +54,35 @@ def test_a_pattern_does_not_backtrack(server, wire):
         server.command("topic", "create", name)
     member = RawMember(RawGroup("linear", [wire]), "member").join(pattern="(a*)*b")
     member.wait_for({(topic_id(wire, "aab"), 0)})
+
+
+def test_an_expensive_pattern_does_not_block_other_patterns(make_server):
+    server = make_server()
+    admin = AdminClient({"bootstrap.servers": server.kafka})
+    topics = [NewTopic(f"{number:030}", 1) for number in range(60)]
+    for future in admin.create_topics(topics).values():
+        future.result(SECONDS)
+    with Wire(server, timeout=600) as slow, Wire(server) as fast, ThreadPoolExecutor() as pool:
+        # Rejections come from the matcher and need no disk write.
+        def probe():
+            assert join_error(RawGroup("fast", [fast]), pattern="(") == INVALID_REGULAR_EXPRESSION
+
+        probe()
+        idle = server.cpu_seconds()
+        joining = pool.submit(join_error, RawGroup("slow", [slow]), pattern="(.*){1000}" * 3)
+        eventually(lambda: joining.done() or server.cpu_seconds() > idle + 0.2)
+        probe()
+        # CPU time, unlike elapsed time, does not depend on the machine's load.
+        answered = server.cpu_seconds() - idle
+        assert joining.result() == NONE
+        assert answered < 0.5 + (server.cpu_seconds() - idle) / 2
+
+
+def test_the_classic_description_names_the_other_protocol(wire, topic):
+    RawMember(RawGroup(topic, [wire]), "member").join(topics=[topic])
+    [row] = wire.ask(DescribeGroupsRequest(
+        version=6, groups=[topic], include_authorized_operations=False)).groups
+    assert "uses the consumer protocol" in row.error_message
 
 
 def test_group_settings_are_validated_and_replaced(wire):

@@ -24,7 +24,8 @@ extension RequestHandlers {
             if group.error == .groupIDNotFound {
                 // Earlier versions report an unknown group as dead, without an error.
                 if context.apiVersion < 6 { row.errorCode = .none }
-                row.errorMessage = "group \(group.groupID) does not exist"
+                row.errorMessage =
+                    "group \(group.groupID) does not exist, or uses the consumer protocol"
             }
             if request.includeAuthorizedOperations, group.error == nil {
                 row.authorizedOperations = context.scope.operations(onGroup: group.groupID)
