@@ -10,6 +10,7 @@ import threading
 import grpc
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import NewTopic
 
 from clients import SECONDS, Client, groups, groups_grpc
 from cluster import cluster  # noqa: F401 (a fixture)
@@ -102,6 +103,60 @@ def test_swift_and_librdkafka_share_partitions_through_crashes(cluster, journal)
                == [0] * 12, what="that all offsets are committed")
 
 
+def test_an_offline_partition_holds_up_no_other(cluster, journal):  # noqa: F811
+    cluster.wait_until_in_sync("__cordwood_groups")
+    admin = cluster.admin()
+    topic = NewTopic("single", 3, replica_assignment=[[1], [2], [3]])
+    admin.create_topics([topic])["single"].result(SECONDS)
+    with load(cluster.kafka, "single", 3) as acknowledged:
+        eventually(lambda: acknowledged)
+    cluster.servers[3].crash()
+    try:
+        journal.swift("a", cluster.grpc, "partial", "single")
+        journal.wait_for_records([("single:0", 0), ("single:1", 0)])
+    finally:
+        cluster.servers[3].start()
+    journal.wait_for_records(acknowledged)
+
+
+def test_a_member_reads_more_topics_than_a_connection_has_streams(make_server, journal):
+    server = make_server({"limits.streams": 12})
+    client = Client(server.channel())
+    for number in range(20):
+        client.produce(client.create(f"many-{number}").name, [b"x"])
+    journal.swift("a", server.address, "g", "--pattern", "many-.*")
+    journal.wait_for_records([(f"many-{number}:0", 0) for number in range(20)])
+
+
+def wait_for_commit(server, group, offset):
+    eventually(lambda: [row["committed"] for row in describe(server, group)["offsets"]] == [offset])
+
+
+@pytest.mark.parametrize("start, count", [("end", 3), ("start", 0)])
+def test_a_reset_position_is_committed_and_reported(shared, client, topic, journal, start, count):
+    for _ in range(count):
+        client.produce(topic, [b"x"])
+    tool = Consumer({"bootstrap.servers": shared.kafka, "group.id": topic})
+    with contextlib.closing(tool):
+        tool.commit(offsets=[TopicPartition(topic, 0, 10)], asynchronous=False)
+    journal.swift("a", shared.address, topic, topic, "--from", start)
+    wait_for_commit(shared, topic, count)
+    eventually(lambda: "offset out of range" in journal.notices())
+
+
+def test_commits_pass_markers_and_aborted_records(shared, topic, journal):
+    producer = Producer({"bootstrap.servers": shared.kafka, "transactional.id": topic})
+    producer.init_transactions(SECONDS)
+    for end in (producer.commit_transaction, producer.abort_transaction):
+        producer.begin_transaction()
+        producer.produce(topic, b"x")
+        assert producer.flush(SECONDS) == 0
+        end(SECONDS)
+    journal.swift("a", shared.address, topic, topic)
+    wait_for_commit(shared, topic, 4)
+    assert journal.replay()[1] == [(f"{topic}:0", 0)]
+
+
 def test_a_member_joins_a_live_classic_group(shared, client, journal):
     topic = client.create("converted", 2).name
     journal.librdkafka("k", shared.kafka, topic, topic, protocol="classic")
@@ -150,7 +205,7 @@ def test_a_static_member_resumes_at_its_start_position(shared, client, topic, jo
     client.produce(topic, [b"old"])
     arguments = (topic, topic, "--instance-id", "one", "--from", "end")
     journal.swift("a", shared.address, *arguments)
-    eventually(lambda: [row["committed"] for row in describe(shared, topic)["offsets"]] == [1])
+    wait_for_commit(shared, topic, 1)
     assert "CW-1026" in run(shared, "consume", *arguments).stderr
     epoch = describe(shared, topic)["generation"]
     journal.stop("a")
@@ -241,4 +296,4 @@ def test_members_need_rights_at_every_server(binary, tmp_path, journal):
         assert "other" not in journal.notices()
         site.run("acl", "deny", "alice", "read", "--group", "g")
         assert all(member.wait(SECONDS) != 0 for member in members)
-        assert journal.notices().count("CW-1020") == 3
+        assert sum(line.startswith("error:") and "CW-1020" in line for line in journal.lines()) == 3

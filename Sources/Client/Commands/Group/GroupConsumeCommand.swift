@@ -3,6 +3,8 @@
 internal import ArgumentParser
 internal import CordwoodClient
 internal import Faults
+internal import Logging
+internal import Telemetry
 
 /// `cordwood group consume`: prints records as a member of a group.
 struct GroupConsumeCommand: Verb {
@@ -76,8 +78,14 @@ struct GroupConsumeCommand: Verb {
         options.clientID = clientId
         options.assignor = assignor
         options.isolation = isolation == .committed ? .committed : .uncommitted
+        // Warnings report reset offsets, failed commits and unavailable partitions.
+        let logger = LogOutput.standardError(
+            format: .auto, identity: .init(nodeID: "cordwood", version: Version.number),
+            environment: session.environment
+        ).logger(label: "cordwood.client", level: connection.verbose ? .debug : .warning)
+        let configuration = try connection.configuration(in: session)
         do {
-            try await connection.withClient(in: session) { client in
+            try await CordwoodClient.withClient(configuration, logger: logger) { client in
                 try await client.withGroupConsumer(
                     group, topics: topics, pattern: pattern, options: options
                 ) { consumer in

@@ -24,7 +24,7 @@ public struct GroupConsumerOptions: Sendable, Equatable {
     public var rebalanceTimeout = Duration.seconds(300)
     /// Whether records of open and aborted transactions are delivered.
     public var isolation = Isolation.committed
-    /// Approximate limit for the buffered batches of each topic, in bytes.
+    /// Approximate limit for the buffered batches of all topics, in bytes, on top of 4 MiB a leader.
     public var bytesMax = 16 << 20
 
     /// Creates options.

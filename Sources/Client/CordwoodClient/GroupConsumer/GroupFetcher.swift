@@ -1,192 +1,125 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import GRPCCore
 internal import LogAPI
-internal import Logging
 internal import Records
 
-/// Fills a member's ``FetchQueue``: looks up start offsets, and runs a reader for each topic.
+/// Fills a member's ``FetchQueue``, over a stream to each leader.
 struct GroupFetcher: Sendable {
-    private typealias Grants = [GroupPartition: PartitionOwnership.Grant]
+    /// The shortest time between two replacements of a stream.
+    private static let reopenInterval = Duration.milliseconds(100)
 
-    let options: GroupConsumerOptions
-    let state: Monitor<GroupMembership>
-    let offsets: MemberOffsets
-    let client: CordwoodClient
+    private let options: GroupConsumerOptions
+    private let state: Monitor<GroupMembership>
+    private let servers: ServerPool
+    private let router: PartitionRouter
+
+    init(
+        options: GroupConsumerOptions, state: Monitor<GroupMembership>, offsets: MemberOffsets,
+        client: CordwoodClient
+    ) {
+        self.options = options
+        self.state = state
+        servers = client.servers
+        router = PartitionRouter(options: options, state: state, offsets: offsets, client: client)
+    }
+
+    /// The budget for one message of every stream; the transport buffers up to ten of each.
+    private var roundBytes: Int { max(1, min(options.bytesMax / 12, 1 << 20)) }
 
     /// Runs until cancellation.
     func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask { await positionNewPartitions() }
-            var started = 0
+            group.addTask { await router.run() }
             while !Task.isCancelled {
-                let (plans, version) = state.read { ($0.queue.plans, $0.queue.version) }
-                for plan in plans.values where plan.version > started {
+                await state.wait { !$0.queue.routed.isEmpty }
+                for stream in state.update({ $0.queue.openStreams() }) {
                     group.addTask {
                         await Cancellation.run {
-                            await read(plan)
+                            await read(stream)
                         } until: {
-                            await state.wait { !$0.queue.isCurrent(plan) }
+                            await state.wait { $0.queue.streams[stream.id] == nil }
                         }
                     }
                 }
-                started = version
-                await state.wait { $0.queue.version != version }
+                // Throws only on cancellation, which the loop checks.
+                try? await Task.sleep(for: Self.reopenInterval)
             }
         }
     }
 
-    // MARK: Start offsets
-
-    private func positionNewPartitions() async {
-        var backoff = Backoff()
-        while !Task.isCancelled {
-            await state.wait { !$0.queue.unpositioned.isEmpty }
-            var topics: [String: Grants] = [:]
-            for (partition, grant) in state.read({ $0.queue.unpositioned }) {
-                topics[grant.id.topicID, default: [:]][partition] = grant
-            }
-            for grants in topics.values {
-                do throws(CordwoodError) {
-                    try await position(grants)
-                } catch {
-                    guard tolerate(error) else { return }
+    private func read(_ stream: FetchQueue.Stream) async {
+        guard let server = router.connections.read({ $0[stream.server] }) else {
+            preconditionFailure("a stream was routed to an unknown server")
+        }
+        let request = request(for: stream)
+        do throws(CordwoodError) {
+            try await server.stream {
+                try await watch(server)
+            } _: { options, acceptance in
+                try await server.log.consume(request, options: options) { response in
+                    acceptance.mark()
+                    try await receive(response.messages, of: stream)
                 }
             }
-            if state.read({ $0.queue.unpositioned.isEmpty }) {
-                backoff = Backoff()
-            } else {
-                await backoff.wait()
+        } catch {
+            // The router finds out which partition is out of range.
+            if error.code != .offsetOutOfRange { router.handle(error, at: server) }
+        }
+        state.update { $0.queue.streamFailed(stream.id) }
+    }
+
+    private func request(for stream: FetchQueue.Stream) -> Cordwood_V1_ConsumeRequest {
+        var request = Cordwood_V1_ConsumeRequest()
+        request.positions = stream.starts.map {
+            StartPosition.offset($1).message(topic: $0.topic, partition: Int32($0.partition))
+        }
+        request.follow = true
+        request.encoded = true
+        request.isolation = .init(options.isolation)
+        let streamCount = max(1, state.read { $0.queue.streams.count })
+        request.messageBytesMax = Int32(max(1, roundBytes / streamCount))
+        return request
+    }
+
+    private func receive(
+        _ messages: RPCAsyncSequence<Cordwood_V1_ConsumeResponse, any Error>,
+        of stream: FetchQueue.Stream
+    ) async throws {
+        var positions = stream.starts
+        for try await message in messages {
+            let name = GroupPartition(
+                topic: message.partition.topic, partition: Int(message.partition.partition))
+            guard let next = positions[name] else {
+                throw CordwoodError(.unexpectedAnswer, "the server sent an unrequested partition")
             }
+            // A reader without an end ignores the bounds.
+            let start = FoundOffset(
+                partition: name.partition, offset: next, timestamp: nil, logStartOffset: next,
+                highWatermark: next, uncommittedEnd: next)
+            var reader = ReadPositions([start], to: .never)
+            let batches = try reader.receive(message, topic: name.topic)
+            let end = max(batches.last?.nextOffset ?? next, Offset(message.nextOffset))
+            positions[name] = end
+            state.update { $0.queue.append(batches, of: name, upTo: end, stream: stream.id) }
+            await state.wait { $0.queue.sizeBytes < roundBytes }
+            try Task.checkCancellation()
         }
     }
 
-    /// Starts partitions of one topic, except those whose offsets are in an open transaction.
-    private func position(_ grants: Grants) async throws(CordwoodError) {
-        guard let first = grants.first else { return }
-        let (topic, topicID) = (first.key.topic, first.value.id.topicID)
-        try await requireTopic(topic, id: topicID)
-        let found = try await offsets.fetch(grants.keys.map(\.partition), topicID: topicID)
-        var committed: [GroupPartition: Offset] = [:]
-        var uncommitted: [Int] = []
-        for partition in grants.keys {
-            let number = Int32(clamping: partition.partition)
-            if let offset = found.offsets[number] {
-                committed[partition] = Offset(offset)
-            } else if !found.pending.contains(number) {
-                uncommitted.append(partition.partition)
-            }
-        }
-        state.update { $0.queue.start(at: committed, grants: grants) }
-        let starts = Dictionary(
-            uniqueKeysWithValues: try await find(options.start, in: uncommitted, of: topic).map {
-                (GroupPartition(topic: topic, partition: $0.partition), $0.offset)
-            })
-        if options.start != .start, !starts.isEmpty {
-            try await offsets.commit { member in
-                starts.filter { member.ownership.grants[$0.key] == grants[$0.key] }
-            }
-        }
-        state.update { $0.queue.start(at: starts, grants: grants) }
-    }
-
-    // MARK: Reading
-
-    private func read(_ plan: FetchQueue.Plan) async {
-        var backoff = Backoff()
-        var lastError: CordwoodError?
-        while !Task.isCancelled {
+    /// Throws when a server of a cluster stops responding.
+    private func watch(_ server: ServerConnection) async throws {
+        while true {
+            // A frozen server closes nothing.
+            try await Task.sleep(for: .seconds(5))
+            guard !servers.isSingle else { continue }
             do throws(CordwoodError) {
-                if let lastError {
-                    try await requireTopic(plan.topic, id: plan.topicID)
-                    if lastError.code == .offsetOutOfRange { try await resetPositions(of: plan) }
+                _ = try await server.callOnce { options in
+                    try await server.book.getServers(.init(), options: router.shortened(options))
                 }
-                let error = await stream(plan)
-                guard error.code == .offsetOutOfRange else { throw error }
-                lastError = error
             } catch {
-                guard tolerate(error) else { return }
-                lastError = error
-            }
-            await backoff.wait()
-        }
-    }
-
-    /// Reads from the current positions, and returns the reason why that ended.
-    private func stream(_ plan: FetchQueue.Plan) async -> CordwoodError {
-        // A reader without an end ignores the bounds.
-        let starts = positions(of: plan).map { partition, offset in
-            FoundOffset(
-                partition: partition, offset: offset, timestamp: nil, logStartOffset: offset,
-                highWatermark: offset, uncommittedEnd: offset)
-        }
-        let engine = ConsumerEngine(
-            topic: plan.topic, bounds: starts, to: .never, isolation: options.isolation,
-            bytesMax: options.bytesMax, client: client)
-        return await withDiscardingTaskGroup(returning: CordwoodError.self) { group in
-            group.addTask { await engine.run() }
-            defer { group.cancelAll() }
-            do throws(CordwoodError) {
-                while !Task.isCancelled, let batches = try await engine.handoff.take() {
-                    state.update { $0.queue.append(batches, for: plan) }
-                    await state.wait { !$0.queue.hasBatches(of: plan.topic) }
-                }
-                return CordwoodError(.offsetOutOfRange, "no offset is left to read")
-            } catch {
-                return error
+                if error.isLoss { throw error }
             }
         }
-    }
-
-    /// Moves positions below the log start to it, and those beyond the end to the start position.
-    private func resetPositions(of plan: FetchQueue.Plan) async throws(CordwoodError) {
-        let positions = positions(of: plan)
-        for bounds in try await find(.start, in: Array(positions.keys), of: plan.topic) {
-            guard let old = positions[bounds.partition],
-                old < bounds.logStartOffset || old > bounds.uncommittedEnd
-            else { continue }
-            let target = old < bounds.logStartOffset ? .start : options.start
-            for new in try await find(target, in: [bounds.partition], of: plan.topic) {
-                client.logger.warning(
-                    "offset out of range, resetting the position",
-                    metadata: [
-                        "topic": "\(plan.topic)", "partition": "\(new.partition)",
-                        "from": "\(old.rawValue)", "to": "\(new.offset.rawValue)",
-                    ])
-                state.update { $0.queue.seek(new.partition, to: new.offset, in: plan) }
-            }
-        }
-    }
-
-    private func positions(of plan: FetchQueue.Plan) -> [Int: Offset] {
-        state.read { $0.queue.plans[plan.topic]?.positions } ?? [:]
-    }
-
-    private func find(
-        _ position: StartPosition, in partitions: [Int], of topic: String
-    ) async throws(CordwoodError) -> [FoundOffset] {
-        try await client.listOffsets(
-            topic, partitions: partitions, at: position, isolation: options.isolation)
-    }
-
-    /// Looks up a topic's leaders, and throws if its name now belongs to another topic.
-    private func requireTopic(_ name: String, id: String) async throws(CordwoodError) {
-        guard try await client.describeTopic(name).topic.id == id else {
-            throw CordwoodError(.topicNotFound, "topic \(name) was deleted and recreated")
-        }
-    }
-
-    /// Returns whether to retry after an error, and otherwise ends the consumer with it.
-    ///
-    /// A missing topic is either new to the server, or about to be revoked.
-    private func tolerate(_ error: CordwoodError) -> Bool {
-        guard !Task.isCancelled else { return false }
-        let passing: [CordwoodError.Code] = [.topicNotFound, .partitionNotFound, .memberFenced]
-        guard passing.contains(error.code) || error.isRetryable && error.code != .corruptBatch
-        else {
-            state.update { $0.fail(error) }
-            return false
-        }
-        client.logger.info("fetch failed, retrying", metadata: ["error": "\(error)"])
-        return true
     }
 }

@@ -173,9 +173,21 @@ struct GroupMembership: Sendable {
         }
         if let failure { return .failure(failure) }
         if let notice = ownership.takeNotice() { return .success(notice) }
-        guard let batch = queue.popFirst() else { return nil }
-        delivered = (batch.groupPartition, batch.nextOffset)
-        return .success(.records(batch))
+        while let entry = queue.popFirst() {
+            if let batch = entry.batch {
+                delivered = (entry.partition, entry.end)
+                return .success(.records(batch))
+            }
+            processed[entry.partition] = entry.end
+        }
+        return nil
+    }
+
+    /// Forgets the uncommitted offsets of a partition whose log has become shorter.
+    mutating func discardProgress(of partition: GroupPartition) {
+        queue.discardEntries(of: [partition])
+        processed[partition] = nil
+        if delivered?.partition == partition { delivered = nil }
     }
 
     /// Counts the last delivered batch as processed.

@@ -19,8 +19,14 @@ struct GroupMembershipTests {
             state = GroupMembership(options)
             for _ in 0..<2 { exchange([0, 1]) }
             _ = next()
-            let grants = state.queue.unpositioned
-            state.queue.start(at: grants.mapValues { _ in .zero }, grants: grants)
+            open(state.queue.cursors)
+        }
+
+        /// Routes partitions to one server, at offset 0.
+        func open(_ cursors: [GroupPartition: FetchQueue.Cursor]) {
+            let found = cursors.mapValues { FetchQueue.Cursor(grant: $0.grant, next: .zero) }
+            state.queue.route(found, to: ObjectIdentifier(self))
+            _ = state.queue.openStreams()
         }
 
         func send() -> GroupMembership.Heartbeat? { state.startHeartbeat(at: now) }
@@ -43,15 +49,11 @@ struct GroupMembershipTests {
         func next() -> GroupConsumer.Event? { try? state.nextEvent(at: now)?.get() }
 
         @discardableResult
-        func fetch(_ partition: Int, upTo end: Offset, by reader: FetchQueue.Plan? = nil)
-            -> GroupConsumer.Event
-        {
+        func fetch(_ partition: Int, upTo end: Offset) -> GroupConsumer.Event {
             let batch = ConsumedBatch(
                 topic: "t", partition: partition, records: [], nextOffset: end, highWatermark: end,
                 sizeBytes: 0)
-            if let plan = reader ?? state.queue.plans["t"] {
-                state.queue.append([batch], for: plan)
-            }
+            state.queue.append([batch], of: batch.groupPartition, upTo: end, stream: 1)
             return .records(batch)
         }
 
@@ -159,14 +161,32 @@ struct GroupMembershipTests {
     @Test("the results of a replaced reader and of an earlier ownership are dropped")
     func staleResults() {
         let member = Member()
-        let reader = member.state.queue.plans["t"]
         member.exchange([0, 2])
-        let grants = member.state.queue.unpositioned
+        let earlier = member.state.queue.cursors
         member.exchange([0])
         member.exchange([0, 2])
-        member.fetch(0, upTo: 9, by: reader)
-        member.state.queue.start(at: grants.mapValues { _ in 4 }, grants: grants)
-        #expect(member.state.queue.plans["t"]?.positions == [0: .zero])
+        member.fetch(0, upTo: 9)
+        member.open(earlier)
+        #expect(member.state.queue.streams.values.map(\.starts) == [[zero: Offset.zero]])
+    }
+
+    @Test("the partitions of a server share as few streams as its limit allows")
+    func streams() {
+        let member = Member()
+        member.exchange(Array(0..<1030))
+        member.open(member.state.queue.cursors)
+        #expect(member.state.queue.streams.values.map(\.starts.count).sorted() == [6, 1024])
+    }
+
+    @Test("offsets without records count as processed only after the batch before them")
+    func markers() {
+        let member = Member()
+        member.fetch(0, upTo: 1)
+        member.state.queue.append([], of: zero, upTo: 53, stream: 1)
+        _ = member.next()
+        #expect(member.state.processed.isEmpty)
+        #expect(member.next() == nil)
+        #expect(member.state.processed == [zero: 53])
     }
 
     @Test("a recreated topic is revoked before it is assigned")
@@ -175,7 +195,7 @@ struct GroupMembershipTests {
         member.exchange([0], topicID: "new")
         #expect(member.next() == .revoked([zero, one]))
         #expect(member.next() == .assigned([zero]))
-        #expect(member.state.queue.unpositioned[zero]?.id.topicID == "new")
+        #expect(member.state.queue.cursors[zero]?.grant.id.topicID == "new")
     }
 
     @Test("a static member leaves with the epoch that keeps its assignment")
