@@ -22,6 +22,12 @@ final class Audit: Sendable {
         var resource: Resource
     }
 
+    /// Identifies repeats of a denial; different requests can need the same right.
+    private struct Denial: Hashable {
+        var attempt: Attempt
+        var request: String
+    }
+
     /// The outcome of an attempt.
     enum Outcome: String {
         case allowed
@@ -41,7 +47,7 @@ final class Audit: Sendable {
 
     private let logger: Logger
     private let topic: AuditTopic
-    private let refusals = RepeatFilter<Attempt>(pause: .seconds(10), linesMax: refusalsMax)
+    private let refusals = RepeatFilter<Denial>(pause: .seconds(10), linesMax: refusalsMax)
     /// The refusals of connections, by the text of their lines.
     private let refusedConnections = RepeatFilter<String>(
         pause: .seconds(10), linesMax: refusalsMax)
@@ -63,7 +69,8 @@ final class Audit: Sendable {
         attempt.resource.name = Self.cut(attempt.resource.name)
         let isAct =
             outcome != .refused && (attempt.operation.isAdministrative || scope.change != nil)
-        guard let repeats = isAct ? 0 : refusals.repeats(of: attempt, at: now) else { return }
+        let denial = Denial(attempt: attempt, request: scope.request)
+        guard let repeats = isAct ? 0 : refusals.repeats(of: denial, at: now) else { return }
         let items = scope.change?.items ?? []
         // A refused request has one line, so that a client without rights cannot flood the audit.
         let changes = isAct ? items : Array(items.prefix(1))
