@@ -135,6 +135,8 @@ def test_wrong_addresses_do_no_harm(page):
         expect(page.locator("h1")).to_have_text("Page not found")
     page.goto(f"/#/topics/{ORDERS}/constructor")
     expect(page.locator(PARTITIONS)).to_have_count(1)
+    page.goto("/#/groups/..")
+    expect(page.locator(".complaint")).to_contain_text("Use the command line")
     page.goto("/#/topics/..%2F..%2Fmetrics")
     expect(page.locator(".complaint").first).to_be_visible()
     page.errors.clear()  # The browser logs the refusal.

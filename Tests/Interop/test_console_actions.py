@@ -188,6 +188,7 @@ def test_reset_offsets_and_delete_a_group(site, visit):
         ({"Reset to": "Latest offset"}, "10", "skips 4"),
         ({"Reset to": "Timestamp", "Local time": "2020-01-01T00:00:01"}, "0", "replays 6"),
         ({"Reset to": "Specific offset", "Offset": "7"}, "7", "skips 1"),
+        ({"Reset to": "Shift from current", "Shift by": "+3"}, "9", "skips 3"),
         ({"Reset to": "Shift from current", "Shift by": "-2"}, "4", "replays 2"),
     ]:
         console.fill(fields)
@@ -297,7 +298,8 @@ def test_add_and_remove_rules(site, visit):
     viewer.click("Cancel")
     viewer.click(remove)
     viewer.submit(error=DENIED)
-    site.expect_audit("viewer", "refused", operation="ALTER", resource_type="CLUSTER")
+    for request in ("AddAccessRules", "RemoveAccessRules"):
+        site.expect_audit("viewer", "refused", request=request)
 
     console.page.get_by_label("Search rules").fill("<IMG>")
     expect(console.rows("Access rules")).to_have_count(2)
@@ -344,6 +346,8 @@ def test_add_change_and_remove_a_user(site, visit):
         viewer.click(button)
         viewer.submit(fields, error=DENIED)
         viewer.click("Cancel")
+    for request in ("SetUserCredentials", "RemoveUser"):
+        site.expect_audit("viewer", "refused", request=request)
     assert logs_in("first sécret")
 
     console.click(f"Change password {MARKUP}")
@@ -369,7 +373,7 @@ def test_set_change_and_remove_a_quota(site, visit):
     console = visit("alice", "access")
     console.click("Set quota")
     console.submit({"Type": "Fetch rate", "Client id": MARKUP, limit: "0"}, error="at least 1")
-    console.submit({limit: "2 MiB"})
+    console.submit({limit: "2 MiB/s"})
     console.expect_row("Quotas", MARKUP, "Fetch rate", "–", MARKUP, "–", "2 MiB/s")
 
     viewer = visit("viewer", "access")

@@ -32,6 +32,11 @@ let locked = null;
  */
 export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
+  // Browsers resolve dot segments, even escaped ones, so the request would go to another path.
+  if (path.split("?")[0].split("/").some((segment) => segment === "." || segment === "..")) {
+    const message = 'A browser cannot send the names "." and "..".';
+    throw new Refusal(400, { message, hint: "Use the command line for this name." });
+  }
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {

@@ -129,6 +129,6 @@ export function plain(name, text) {
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {
-  if (/^-?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  if (/^[-+]?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InputError(`${label} must be an integer, not "${text}".`);
 }

@@ -42,7 +42,8 @@ const COLUMNS = [
  * @param {string} text
  */
 function parseLimit(kind, text) {
-  const limit = integer("The limit", kind === CONNECTIONS ? text : plain("bytes", text));
+  const amount = text.replace(/\/s\s*$/, "");
+  const limit = integer("The limit", kind === CONNECTIONS ? amount : plain("bytes", amount));
   // The API would remove the quota for 0.
   if (limit < 1) throw new InputError("The limit must be at least 1.");
   return limit;

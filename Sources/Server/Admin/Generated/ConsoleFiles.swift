@@ -140,7 +140,7 @@ export function access(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/api.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""79900af865d13a02""#,
+            etag: #""9a331b2e96e44fc5""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
@@ -176,6 +176,11 @@ let locked = null;
  */
 export async function ask(path, { method = "GET", body, signal, isLogin = false } = {}) {
   if (locked) throw locked;
+  // Browsers resolve dot segments, even escaped ones, so the request would go to another path.
+  if (path.split("?")[0].split("/").some((segment) => segment === "." || segment === "..")) {
+    const message = 'A browser cannot send the names "." and "..".';
+    throw new Refusal(400, { message, hint: "Use the command line for this name." });
+  }
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
@@ -1770,7 +1775,7 @@ export function begin() {
 """#),
         ConsoleFile(
             path: "/console/format.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""5e9c3201c84cb0ba""#,
+            etag: #""60530b6d2f6d8a27""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
@@ -1903,7 +1908,7 @@ export function plain(name, text) {
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {
-  if (/^-?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  if (/^[-+]?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InputError(`${label} must be an integer, not "${text}".`);
 }
 
@@ -3225,7 +3230,7 @@ export function produce(topic, onProduced) {
 """#),
         ConsoleFile(
             path: "/console/quotas.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""b382eaca6a7a7760""#,
+            etag: #""9a290265dbb3addf""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Lists, sets and removes client quotas.
@@ -3271,7 +3276,8 @@ const COLUMNS = [
  * @param {string} text
  */
 function parseLimit(kind, text) {
-  const limit = integer("The limit", kind === CONNECTIONS ? text : plain("bytes", text));
+  const amount = text.replace(/\/s\s*$/, "");
+  const limit = integer("The limit", kind === CONNECTIONS ? amount : plain("bytes", amount));
   // The API would remove the quota for 0.
   if (limit < 1) throw new InputError("The limit must be at least 1.");
   return limit;
