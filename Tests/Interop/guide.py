@@ -11,6 +11,8 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
+
 from server import READY, eventually
 
 SECONDS = 120
@@ -24,7 +26,10 @@ TRANSCRIPT = re.compile(r"^\$ (.*\n)((?:(?!\$ ).*\n)*)", re.M)
 # A server in the foreground, which a user runs in a terminal of its own.
 SERVER = re.compile(r"(swift run )?cordwood (dev|serve)\b[^&]*")
 # Commands that an isolated reader retries, since a server may not have seen a change yet.
-IDEMPOTENT = re.compile(r"cordwood (consume|cluster|topic (describe|defaults))|kcat .* -[CL] ")
+# `cluster remove` and a confirmed `cluster recover` must succeed at the first attempt.
+IDEMPOTENT = re.compile(
+    r"cordwood cluster (status|servers|maintenance|move|drain|recover$|balance)"
+    r"|cordwood (consume|topic (describe|defaults))|kcat .* -[CL] ")
 # Durations, sizes, ids and times differ between runs.
 VARYING = re.compile(
     r"\b[\d.]+ (?:[µm]?s|[kMGT]?B)\b|\b[0-9a-f]{32}\b|\b\d{4}-[\d-]+T[\d:.]+Z|\b\d{13}\b")
@@ -74,6 +79,8 @@ class Reader:
     """
 
     def __init__(self, page: str, binary: Path, home: Path, isolated: bool = False) -> None:
+        if isolated and subprocess.run([*ISOLATED, "true"], capture_output=True).returncode:
+            pytest.skip("needs a network namespace")
         self.patience = SECONDS if isolated else 0
         self.servers: dict[str, int] = {}
         self.steps = steps_of(page)
