@@ -618,7 +618,7 @@ final class KafkaConnection: ChannelDuplexHandler {
                 because: """
                     incomplete request after \(now - frameBegan) s: received \
                     \(received.readableBytes) \
-                    bytes\(waitsForBudget ? ", and there is no room for the rest" : "")
+                    bytes\(waitsForBudget ? ", and request memory is exhausted" : "")
                     """)
         } else if !hasAsked, idle > settings.requestTimeMax / 1000 {
             close(because: "no request within \(settings.requestTimeMax) ms of connecting")

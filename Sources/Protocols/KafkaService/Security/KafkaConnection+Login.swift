@@ -108,7 +108,7 @@ extension KafkaConnection {
         if let user, failure == .wrongPassword,
             handlers.credential(of: user, login.mechanism.credential) == nil
         {
-            reason = "there is no such user with \(login.mechanism.credential.name)"
+            reason = "unknown user for \(login.mechanism.credential.name)"
         }
         let name = user.map { " of \(String(decoding: $0.utf8.prefix(256), as: UTF8.self))" } ?? ""
         reply.refuse(because: "the \(login.mechanism.rawValue) login\(name) failed: \(reason)")
