@@ -74,7 +74,7 @@ extension SerfError: CustomStringConvertible {
         case .queryOver: "the query has expired"
         case .alreadyAnswered: "the query was already answered"
         case .broadcastTimedOut: "timed out notifying the other members"
-        case .noKeyring: "there is no keyring: messages are not encrypted"
+        case .noKeyring: "no keyring is configured: messages are not encrypted"
         case .keySize(let size): "a key must have 16, 24 or 32 bytes, not \(size)"
         case .keyCount(let limit): "a keyring must contain 1 to \(limit) keys"
         case .keyNotInstalled: "the key is not in the keyring"

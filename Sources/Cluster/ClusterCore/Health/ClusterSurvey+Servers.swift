@@ -57,7 +57,9 @@ extension ClusterSurvey {
                         remedy: "When maintenance is complete: cordwood cluster maintenance "
                             + "\(server.number) off", servers: [server.number])
                     : ClusterProblem(
-                        .notInUse, isWarning: true, "\(name) is draining and has \(replicas)",
+                        .notInUse, isWarning: true,
+                        server.replicaCount > 0
+                            ? "\(name) is draining and has \(replicas)" : "\(name) is drained",
                         remedy: server.replicaCount > 0
                             ? "Wait until they have moved to other servers."
                             : "Remove the server: cordwood cluster remove \(server.number)",

@@ -70,7 +70,7 @@ extension SerfLayer {
                 > settings.responseSizeMax
         {
             answer.keys.removeLast()
-            answer.message = "\(answer.keys.count) of \(all.count) keys: more do not fit"
+            answer.message = "\(answer.keys.count) of \(all.count) keys: response truncated"
         }
         return answer
     }

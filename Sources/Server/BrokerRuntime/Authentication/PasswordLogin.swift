@@ -72,7 +72,7 @@ public struct PasswordLogin: Sendable {
         guard isRight, credential != nil, !broker.isRevoked(caller) else {
             throw await refuse(
                 user, over: connection, service,
-                credential == nil ? "there is no such user with SCRAM-SHA-256" : "wrong password",
+                credential == nil ? "unknown user for SCRAM-SHA-256" : "wrong password",
                 telling: "invalid user name or password")
         }
         return caller
