@@ -53,7 +53,7 @@ enum RecoveryText {
         if !losses.servers.isEmpty { lines.append("\(isDone ? "given up" : "down"): \(servers)") }
         if let controller = losses.controller {
             lines.append(
-                "cluster metadata: resumes from server \(controller), and may lack the "
+                "topics and servers: resume from server \(controller), and may lack the "
                     + "latest changes")
         }
         // The internal topics have the committed offsets.

@@ -78,7 +78,7 @@ enum ClusterText {
             counts.append("\(status.leaderlessCount) without a leader")
         }
         if status.underReplicatedCount > 0 {
-            counts.append("\(status.underReplicatedCount) under-replicated")
+            counts.append("\(status.underReplicatedCount) without all replicas")
         }
         let summary = status.isHealthy ? "healthy" : "unhealthy"
         return "\(summary): \(counts.joined(separator: ", "))\n"

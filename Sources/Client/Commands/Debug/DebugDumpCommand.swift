@@ -45,9 +45,9 @@ struct DebugDumpCommand: Verb {
             row(
                 "header", at: 0, size: UInt64(StoreHeader.size), index: header.baseIndex.rawValue,
                 offset: header.baseOffset.rawValue,
-                note: "group \(Hexadecimal.text(header.group, digits: 16)), salt "
-                    + "\(Hexadecimal.text(header.salt, digits: 16)), created "
-                    + "\(header.created.text)" + (header.isCleaned ? ", cleaned" : ""))
+                note: "group \(Hexadecimal.text(header.group, digits: 16)), "
+                    + "salt \(Hexadecimal.text(header.salt, digits: 16)), "
+                    + "made \(header.created.text)" + (header.isCleaned ? ", cleaned" : ""))
         case .damagedHeader(let reason):
             row("flaw", at: 0, size: UInt64(StoreHeader.size), note: reason)
         case .frame(let frame, let position, let batch):
