@@ -28,7 +28,7 @@ struct RecoveryTextTests {
         #expect(
             RecoveryText.text(of: losses, names: [2: "two"], isDone: false) == """
                 down: server 2 (two), server 3
-                cluster metadata: resumes from server 1, and may lack the latest changes
+                topics and servers: resume from server 1, and may lack the latest changes
                 orders-0: resumes from server 1 at offset 7, and later records are lost; 1 of 3 replicas left
                 orders-1: all records are lost, because no replica remains
                 consumer groups: resume from server 1, and may lack the latest committed offsets

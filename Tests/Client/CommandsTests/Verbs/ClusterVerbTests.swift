@@ -208,7 +208,7 @@ struct ClusterVerbTests {
             ], serverCount: 3, partitionCount: 7, leaderlessCount: 1, underReplicatedCount: 5)
         #expect(
             ClusterText.text(of: status) == #"""
-                unhealthy: 3 servers, 7 partitions, 1 without a leader, 5 under-replicated
+                unhealthy: 3 servers, 7 partitions, 1 without a leader, 5 without all replicas
                 error: server 2 (b) is down
                   try: Start it again.
                 warning: a\u{1B}[2J
