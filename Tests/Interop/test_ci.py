@@ -116,9 +116,10 @@ def test_the_soak_continues_with_the_next_seeds_until_a_batch_fails(ci, tmp_path
     (tmp_path / "scripts/hunt").write_text(STAND_IN.replace('exit "$status"', '[ "$SEED" != 407 ]'))
     status, lines, calls = ci("soak clusters chaos", SEED="7", CHAOS_MINUTES="0.5")
     assert (status, stages(lines, "FAIL")) == (1, ["clusters"])
-    assert calls[-5:] == ["SEED=7 hunt 200", "SEED=207 hunt 200", "SEED=407 hunt 200",
+    assert calls[-6:] == ["SEED=7 hunt 200", "SEED=207 hunt 200", "SEED=407 hunt 200",
                           "SEED=7 chaos --minutes 0.5 --compaction",
-                          "SEED=7 chaos --minutes 0.5 --transactions"]
+                          "SEED=7 chaos --minutes 0.5 --transactions classic",
+                          "SEED=7 chaos --minutes 0.5 --transactions mixed"]
 
 
 def test_a_timed_stage_of_the_soak_ends_after_its_duration(ci):
