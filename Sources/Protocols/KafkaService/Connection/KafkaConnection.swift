@@ -373,7 +373,14 @@ final class KafkaConnection: ChannelDuplexHandler {
         else {
             return false
         }
-        return underWay.isEmpty || (isProduce && underWay.allSatisfy(\.isProduce))
+        // Nothing begins behind another kind of request, so only the last can be one.
+        return underWay.last.map { isProduce && $0.isProduce } ?? true
+    }
+
+    /// Finds a request in constant time: ids are consecutive, and a producer may pipeline thousands.
+    private func index(of id: UInt64) -> Int? {
+        guard let first = underWay.first?.id, id >= first else { return nil }
+        return Int(id - first)
     }
 
     private func begin(_ frame: ByteBuffer) {
@@ -398,7 +405,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         expire: (@Sendable () -> Void)? = nil
     ) {
         // A request that was answered synchronously is no longer in the queue.
-        guard let place = underWay.lastIndex(where: { $0.id == id }) else { return }
+        guard let place = index(of: id) else { return }
         underWay[place].isProduce = isProduce
         if let deadlineSeconds { underWay[place].deadline = registry.seconds + deadlineSeconds }
         underWay[place].expire = expire
@@ -406,19 +413,19 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     /// Notes the kind of a request that has just begun.
     func note(_ id: UInt64, key: ApiKey) {
-        guard let place = underWay.lastIndex(where: { $0.id == id }) else { return }
+        guard let place = index(of: id) else { return }
         underWay[place].key = key
     }
 
     /// Notes the traces that have led to a request.
     func note(_ id: UInt64, links: [TraceContext]) {
-        guard let place = underWay.lastIndex(where: { $0.id == id }) else { return }
+        guard let place = index(of: id) else { return }
         underWay[place].trace.links = links
     }
 
     /// Notes for how long a request has waited for records.
     func note(_ id: UInt64, waited nanoseconds: Int64) {
-        guard let place = underWay.lastIndex(where: { $0.id == id }) else { return }
+        guard let place = index(of: id) else { return }
         underWay[place].waited = nanoseconds
     }
 
@@ -426,7 +433,7 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     /// Stores the answer to a request, and sends all answers that are next in order.
     func complete(_ id: UInt64, _ answer: AnswerBytes) {
-        guard !isClosing, let place = underWay.firstIndex(where: { $0.id == id }) else { return }
+        guard !isClosing, let place = index(of: id) else { return }
         precondition(underWay[place].answer == nil, "a request is answered once")
         // A fetch may have waited for records since before the removal.
         if underWay[place].key == .fetch, closeIfUserIsRemoved() { return }
@@ -554,7 +561,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     func note(_ refused: [Refused], in key: ApiKey, _ id: UInt64) {
         guard !refused.isEmpty else { return }
         let codes = refused.map(\.fault.code.text)
-        if let place = underWay.lastIndex(where: { $0.id == id }) {
+        if let place = index(of: id) {
             underWay[place].error =
                 codes.first(where: RequestWatch.isFailure(ofServer:)) ?? codes.first
         }
