@@ -130,7 +130,8 @@ def test_outside_clients_survive_a_failover_and_see_no_inner_address(cluster):
         leader.start()
         consumer.close()
     seen = "".join(reports)
-    assert leader.outside.kafka in seen and ":9092" not in seen
+    # Only the quote tells a port from a number in the statistics, such as "age":909213.
+    assert leader.outside.kafka + '"' in seen and ':9092"' not in seen
     wait_for_brokers(cluster.servers.values())
 
 
