@@ -259,4 +259,5 @@ def test_a_batch_that_expands_without_end_is_refused_or_kept_as_it_is(server, to
         bomb = batch([b"x"], attributes=1, records=gzip.compress(bytes(300 * MEBIBYTE), 9))
         assert produced(wire.ask(produce(topic, bomb))).error_code in (
             CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE)
-        assert server.resident_bytes() - before < 100 * MEBIBYTE
+        # The decoder's freed buffers, up to twice its limit of 64 MiB, may still be resident.
+        assert server.resident_bytes() - before < 200 * MEBIBYTE
