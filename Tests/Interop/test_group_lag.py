@@ -29,7 +29,8 @@ def commit(admin, offsets):
 
 
 def lags(server, *arguments):
-    return json.loads(server.command("group", "lag", *arguments, "-o", "json"))
+    return json.loads(
+        server.command("group", "lag", *arguments, "--timeout", f"{SECONDS}s", "-o", "json"))
 
 
 def without_ages(group):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Bytes that no client would send: the connection ends, a line says why, nobody else notices."""
 
+import gzip
 import random
 import socket
 import struct
@@ -253,11 +254,10 @@ def test_bytes_that_are_no_batch_are_refused(server, topic, records):
 
 def test_a_batch_that_expands_without_end_is_refused_or_kept_as_it_is(server, topic):
     """A megabyte of zeros in a kilobyte, claimed to be one record."""
+    # Compress first: the server closes a new connection that stays silent.
+    bomb = batch([b"x"], attributes=1, records=gzip.compress(bytes(300 * MEBIBYTE), 9))
     with Wire(server) as wire:
         before = server.resident_bytes()
-        import gzip
-        bomb = batch([b"x"], attributes=1, records=gzip.compress(bytes(300 * MEBIBYTE), 9))
         assert produced(wire.ask(produce(topic, bomb))).error_code in (
             CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE)
-        # The decoder's freed buffers, up to twice its limit of 64 MiB, may still be resident.
-        assert server.resident_bytes() - before < 200 * MEBIBYTE
+        assert server.resident_bytes() - before < 100 * MEBIBYTE
