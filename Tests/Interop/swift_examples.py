@@ -48,7 +48,9 @@ def build(example: Example, directory: Path) -> Path:
     """Links an example with the existing build. A package of its own would compile all of Cordwood
     and its dependencies again."""
     plan = json.loads((BUILD / "description.json").read_text())
-    commands = {command["moduleName"]: command for command in plan["swiftCommands"].values()}
+    # The plan has some modules a second time for plugins, which may not be built.
+    commands = {command["moduleName"]: command for name, command in plan["swiftCommands"].items()
+                if not name.endswith("-tool.module")}
     imported = [name for name in example.modules if name in commands]
     needed = set(imported).union(*(plan["targetDependencyMap"][name] for name in imported))
     objects = []
