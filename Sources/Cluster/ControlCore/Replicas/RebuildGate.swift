@@ -10,15 +10,30 @@ internal import Replication
 /// The group's leader says so: a majority of the voters is in sync without this server. The files are set
 /// aside only after the leader has also noticed the stop, so that two replicas that fail together do not
 /// count on each other. Those that still run take turns to stop, by the numbers of their servers.
+///
+/// Followers that lack an entry which their leader cannot read never get in sync. So an unsound leader that
+/// finds no successor stops once a majority is sound without it; that majority has every committed entry.
 final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a replica that is not reported again counts as sound.
     private static let reportAge: Int64 = 3000
     /// Milliseconds in which a leader notices that a replica has stopped.
     private static let turn: Int64 = 4000
+    /// Milliseconds in which an unsound leader has to transfer its leadership.
+    private static let transferTimeout: Int64 = 10_000
 
-    /// The latest report of each replica, and the time of the first; each shard reports its own.
-    private var unsound: [GroupID: (isStopped: Bool, time: Int64, since: Int64)] = [:]
+    /// The reports of an unsound replica.
+    private struct Case {
+        var isStopped: Bool
+        /// The times of the latest report and of the first.
+        var time: Int64
+        var since: Int64
+        /// The time of the first report in its present leadership; `nil` unless it leads.
+        var leadsSince: Int64?
+    }
+
+    /// Each shard reports its own replicas.
+    private var unsound: [GroupID: Case] = [:]
     /// The groups whose replicas on each server have failures, and when the server was asked.
     private var failures: [UInt32: (groups: Set<GroupID>, time: Int64)] = [:]
     /// The servers whose report is awaited.
@@ -31,8 +46,13 @@ final class RebuildGate {
         let now = context.now.milliseconds
         unsound = unsound.filter { now - $0.value.time < Self.reportAge }
         for replica in replicas {
-            unsound[replica.group] = (replica.isStopped, now, unsound[replica.group]?.since ?? now)
+            let known = unsound[replica.group]
+            unsound[replica.group] = Case(
+                isStopped: replica.isStopped, time: now, since: known?.since ?? now,
+                leadsSince: replica.followers.isEmpty ? nil : known?.leadsSince ?? now)
         }
+        let blocking = replicas.filter(blocksItsGroup).map(\.group)
+        if !blocking.isEmpty { context.command(.stop(blocking)) }
         let servers = replicas.flatMap { replica -> [UInt32] in
             let servers =
                 context.state.placement(of: replica.group)?.replicas.map(\.server)
@@ -54,16 +74,29 @@ final class RebuildGate {
         }
     }
 
+    /// Whether a replica has failed to transfer its leadership, and the others can elect a leader.
+    private func blocksItsGroup(_ replica: UnsoundReplica) -> Bool {
+        let now = context.now.milliseconds
+        guard let since = unsound[replica.group]?.leadsSince, now - since >= Self.transferTimeout
+        else { return false }
+        let sound = replica.followers.count { server in
+            guard let known = failures[server] else { return false }
+            return now - known.time < Self.reportAge && !known.groups.contains(replica.group)
+        }
+        return 2 * sound > replica.followers.count + 1
+    }
+
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
         var (stopping, rebuilding): ([GroupID], [GroupID]) = ([], [])
         for leadership in report.leaderships {
             let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
-            guard let (isStopped, _, since) = unsound[group] else { continue }
+            guard let replica = unsound[group] else { continue }
             let voters = leadership.followers.filter(\.isVoter)
             let others = voters.count { $0.isInSync && $0.server != own } + (leader == own ? 0 : 1)
             guard 2 * others > voters.count + 1 else { continue }
-            if !isStopped {
+            if !replica.isStopped {
+                let since = replica.since
                 let needed = voters.filter(\.isInSync).map(\.server) + [leader]
                 let wait = pause(of: group, since: since, relyingOn: needed.filter { $0 != own })
                 if context.now.milliseconds - since >= wait { stopping.append(group) }

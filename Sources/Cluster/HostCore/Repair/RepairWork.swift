@@ -45,4 +45,6 @@ package struct UnsoundReplica: Sendable, Equatable {
     package var group: GroupID
     /// Whether it takes no more part in its group.
     package var isStopped: Bool
+    /// The servers of the other voters while it leads; otherwise empty.
+    package var followers: [UInt32] = []
 }

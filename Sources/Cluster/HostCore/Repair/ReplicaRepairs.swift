@@ -226,7 +226,9 @@ package final class ReplicaRepairs {
         guard let replica = node.replica(of: group) else {
             return found.isUnopened ? UnsoundReplica(group: group, isStopped: true) : nil
         }
-        return UnsoundReplica(group: group, isStopped: replica.raft.hasFailed)
+        let voters = replica.raft.followers.map(\.id).filter(replica.raft.hasSettledVote)
+        return UnsoundReplica(
+            group: group, isStopped: replica.raft.hasFailed, followers: voters.map(\.server))
     }
 
     // MARK: Looks

@@ -22,6 +22,10 @@ struct RebuildGateTests {
         /// The followers that are in sync.
         var inSync: Set<UInt32> = [2, 3]
         var isStopped = false
+        /// The other voters, if the replica leads.
+        var followers: [UInt32] = []
+        /// The servers that do not respond.
+        var silent: Set<UInt32> = []
         private let context: ControlContext
         private let gate: RebuildGate
 
@@ -51,8 +55,11 @@ struct RebuildGateTests {
             for second in seconds {
                 context.now = NodeTime(wall: .none, milliseconds: second * 1000)
                 context.outputs = []
-                gate.submit([UnsoundReplica(group: .metadata, isStopped: isStopped)])
-                for case .call(let server, _, _, _, let ticket) in context.outputs {
+                gate.submit([
+                    UnsoundReplica(group: .metadata, isStopped: isStopped, followers: followers)
+                ])
+                for case .call(let server, _, _, _, let ticket) in context.outputs
+                where !silent.contains(server) {
                     context.complete(.called(ticket, .success(report(of: server).encoded)))
                 }
                 for case .replicas(.host(let command)) in context.outputs {
@@ -104,6 +111,27 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 6..<20) == nil)
         (server.inSync, server.unsound) = ([2, 3], [3])
         #expect(server.firstOrder(in: 20..<21)?.order == .stop)
+    }
+
+    @Test("stops a leader whose followers cannot catch up, ten seconds into its leadership")
+    func blockingLeader() throws {
+        var server = try Server(1, unsound: [1])
+        server.inSync = []
+        #expect(server.firstOrder(in: 0..<20) == nil)
+        server.followers = [2, 3]
+        #expect(try #require(server.firstOrder(in: 20..<60)) == (.stop, 30))
+    }
+
+    @Test(
+        "keeps such a leader while the other voters have no sound majority",
+        arguments: [([2], [1], []), ([2, 3], [1, 3], []), ([2, 3], [1], [3])]
+            as [([UInt32], Set<UInt32>, Set<UInt32>)])
+    func neededLeader(followers: [UInt32], unsound: Set<UInt32>, silent: Set<UInt32>) throws {
+        var server = try Server(1, unsound: [1])
+        (server.inSync, server.followers) = ([], followers)
+        #expect(server.firstOrder(in: 0..<5) == nil)
+        (server.unsound, server.silent) = (unsound, silent)
+        #expect(server.firstOrder(in: 5..<60) == nil)
     }
 
     @Test("rebuilds a stopped replica only after the leader has noticed the stop")
