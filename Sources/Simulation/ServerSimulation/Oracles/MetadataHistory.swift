@@ -71,6 +71,9 @@ final class MetadataHistory {
         guard let applied = try replay.apply(key: entry.key, value: entry.value, at: offset) else {
             return timeline.mark(.metadataSnapshot)
         }
+        if let request = applied.request, before.outcome(of: request) != nil {
+            return timeline.trace("event \(offset) repeats a request, and changes nothing")
+        }
         timeline.trace("event \(offset): \(applied.event) -> \(applied.outcome)")
         deletedTopics += before.topics.filter { state.topic(id: $0.id) == nil }
         if !applied.outcome.isRefused { observer(applied.event, before, state) }
