@@ -117,13 +117,18 @@ final class ClusterOperator {
 
     /// Whether a group may need servers for its majority.
     private func needs(_ servers: Set<UInt32>, _ group: GroupID) -> Bool {
-        var sets = state.placement(of: group).map { [$0.wanted.voters] } ?? []
+        var sets: [[UInt32]] = []
         for process in world.running {
             guard let members = process.shards.replica(of: group)?.raft.configuration
             else {
                 continue
             }
             sets += [members.voters.map(\.server), members.outgoing.map(\.server)]
+        }
+        if let placement = state.placement(of: group) {
+            // The replicas that a move has added know no members until a leader reaches them.
+            if sets.allSatisfy(\.isEmpty) { sets.append(placement.settledServers) }
+            sets.append(placement.wanted.voters)
         }
         return sets.contains { !$0.isEmpty && 2 * $0.count(where: servers.contains) >= $0.count }
     }
