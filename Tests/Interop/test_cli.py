@@ -124,10 +124,10 @@ def test_topics_are_made_listed_changed_and_deleted(cordwood):
     listed = json.loads(cordwood("topic", "list", "-o", "json").stdout)
     assert "by-hand" in json.dumps(listed)
     described = json.loads(cordwood("topic", "describe", "by-hand", "-o", "json").stdout)
-    assert "60000" in json.dumps(described)
+    assert '"60000"' in json.dumps(described)
     cordwood("topic", "config", "by-hand", "--set", "durability=os", "--reset", "retention.ms")
     described = json.dumps(json.loads(cordwood("topic", "describe", "by-hand", "-o", "json").stdout))
-    assert "60000" not in described and '"os"' in described
+    assert '"60000"' not in described and '"os"' in described
     unconfirmed = cordwood("topic", "delete", "by-hand", status=2)
     assert b"CW-6004" in unconfirmed.stderr
     cordwood("topic", "delete", "by-hand", "--yes")
