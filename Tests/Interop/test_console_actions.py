@@ -163,6 +163,32 @@ def test_filter_and_download_records(site, visit):
     expect(viewer.get_by_role("button", name="Download JSONL")).to_be_disabled()
 
 
+def test_large_values_and_headers_are_shown_whole(site, visit):
+    site.create("large")
+    producer = confluent_kafka.Producer({**site.kafka_settings(), "enable.idempotence": True})
+    header = "x" * 300 + "end"
+    producer.produce("large", "[" + "1," * 60_000 + "2]", headers=[("trace", header)])
+    assert producer.flush(60) == 0
+    page = visit("alice", "topics/large/messages?offset=0").page
+    expect(page.locator("aside dd")).to_have_text([header])
+    assert json.loads(page.locator("aside pre").text_content()) == [1] * 60_000 + [2]
+
+
+def test_an_overflow_of_the_paused_list_leaves_no_gap(site, visit):
+    site.create("overflow", records=5)
+    console = visit("alice", "topics/overflow/messages?live=1")
+    console.click("Pause")
+    site.run("produce", "overflow", text="record\n" * 10_500)
+    expect(console.page.locator("#received")).to_contain_text("10,500 received")
+    console.click("Stop")
+    console.click("Older")
+    expect(console.page.locator(".line .words")).to_contain_text("Offsets 405 to 10,404.")
+    with console.page.expect_download() as found:
+        console.click("Download JSONL")
+    lines = found.value.path().read_bytes().splitlines()
+    assert [json.loads(line)["offset"] for line in lines] == list(range(405, 10_405))
+
+
 def test_reset_offsets_and_delete_a_group(site, visit):
     group = f"reset {MARKUP}"
     site.create("replayed", 2, records=10)
@@ -188,6 +214,7 @@ def test_reset_offsets_and_delete_a_group(site, visit):
         ({"Reset to": "Latest offset"}, "10", "skips 4"),
         ({"Reset to": "Timestamp", "Local time": "2020-01-01T00:00:01"}, "0", "replays 6"),
         ({"Reset to": "Specific offset", "Offset": "7"}, "7", "skips 1"),
+        ({"Reset to": "Shift from current", "Shift by": "-1,000"}, "0", "replays 6"),
         ({"Reset to": "Shift from current", "Shift by": "+3"}, "9", "skips 3"),
         ({"Reset to": "Shift from current", "Shift by": "-2"}, "4", "replays 2"),
     ]:

@@ -129,6 +129,8 @@ export function plain(name, text) {
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {
-  if (/^[-+]?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  // The console's own tables group digits with commas.
+  const value = Number(text.replaceAll(",", ""));
+  if (/^[-+]?(\d+|\d{1,3}(,\d{3})+)$/.test(text.trim()) && Number.isSafeInteger(value)) return value;
   throw new InputError(`${label} must be an integer, not "${text}".`);
 }

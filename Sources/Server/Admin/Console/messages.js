@@ -59,6 +59,8 @@ class Messages {
   received = 0;
   unseen = 0;
   isPaused = false;
+  /** Whether records between the kept and the held ones were dropped. */
+  hasGap = false;
 
   constructor(view, topic, signal, query) {
     Object.assign(this, { topic, signal, query });
@@ -345,7 +347,10 @@ class Messages {
     const fresh = this.reader.receive(message);
     this.received += fresh.length;
     this.held.add(fresh);
-    this.unseen += this.held.trim().length;
+    const dropped = this.held.trim();
+    this.reader.forget(dropped, true);
+    this.unseen += dropped.length;
+    this.hasGap ||= dropped.length > 0;
     // While the page is hidden, nothing is drawn; the records are counted and kept.
     this.frame ??= requestAnimationFrame(() => {
       this.frame = undefined;
@@ -358,9 +363,12 @@ class Messages {
     if (this.isPaused || this.held.records.length === 0) return this.show();
     const fresh = this.held.records, end = this.list.isAtEnd;
     this.held = new Kept();
+    const beforeGap = this.hasGap ? this.kept.records : [];
+    if (this.hasGap) this.kept = new Kept();
+    this.hasGap = false;
     this.kept.add(fresh);
     this.shown.push(...this.search.apply(fresh));
-    const gone = new Set(this.kept.trim()), before = this.shown.length;
+    const gone = new Set([...beforeGap, ...this.kept.trim()]), before = this.shown.length;
     this.reader.forget(gone, true);
     this.unseen += gone.size;
     if (gone.size > 0) this.shown = this.shown.filter((record) => !gone.has(record));

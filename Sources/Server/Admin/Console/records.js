@@ -93,7 +93,9 @@ function reading(label, base64, absent) {
   const buttons = Object.keys(views).map((name) => h("button", { onclick: () => show(name) }, name));
   const show = (name) => {
     buttons.forEach((button) => mark(button, "aria-pressed", button.textContent === name));
-    pre.replaceChildren(...views[name]());
+    // A JSON value may have more nodes than a call takes arguments.
+    pre.replaceChildren();
+    for (const node of views[name]()) pre.append(node);
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
     say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
   };
@@ -115,7 +117,8 @@ function reading(label, base64, absent) {
 export function details(record, close) {
   const headers = record.headers.map(({ name, value }) => {
     const { words, kind } = preview(value);
-    return [h("dt", name), h("dd", { class: kind }, words)];
+    const whole = value ? text(decode(value)) ?? hex(decode(value)) : words;
+    return [h("dt", name), h("dd", { class: kind }, whole)];
   });
   return [
     h(

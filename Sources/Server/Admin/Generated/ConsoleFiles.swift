@@ -1775,7 +1775,7 @@ export function begin() {
 """#),
         ConsoleFile(
             path: "/console/format.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""60530b6d2f6d8a27""#,
+            etag: #""04a390e516889683""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Writes numbers, sizes and times for people, and reads what people write.
@@ -1908,7 +1908,9 @@ export function plain(name, text) {
 
 /** Parses an integer. Throws an `InputError` whose message starts with the label. */
 export function integer(label, text) {
-  if (/^[-+]?\d+$/.test(text.trim()) && Number.isSafeInteger(Number(text))) return Number(text);
+  // The console's own tables group digits with commas.
+  const value = Number(text.replaceAll(",", ""));
+  if (/^[-+]?(\d+|\d{1,3}(,\d{3})+)$/.test(text.trim()) && Number.isSafeInteger(value)) return value;
   throw new InputError(`${label} must be an integer, not "${text}".`);
 }
 
@@ -2321,7 +2323,7 @@ Cordwood</a>
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""9b019ed6cfe8f789""#,
+            etag: #""ddc834f0b250844a""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
@@ -2384,6 +2386,8 @@ class Messages {
   received = 0;
   unseen = 0;
   isPaused = false;
+  /** Whether records between the kept and the held ones were dropped. */
+  hasGap = false;
 
   constructor(view, topic, signal, query) {
     Object.assign(this, { topic, signal, query });
@@ -2670,7 +2674,10 @@ class Messages {
     const fresh = this.reader.receive(message);
     this.received += fresh.length;
     this.held.add(fresh);
-    this.unseen += this.held.trim().length;
+    const dropped = this.held.trim();
+    this.reader.forget(dropped, true);
+    this.unseen += dropped.length;
+    this.hasGap ||= dropped.length > 0;
     // While the page is hidden, nothing is drawn; the records are counted and kept.
     this.frame ??= requestAnimationFrame(() => {
       this.frame = undefined;
@@ -2683,9 +2690,12 @@ class Messages {
     if (this.isPaused || this.held.records.length === 0) return this.show();
     const fresh = this.held.records, end = this.list.isAtEnd;
     this.held = new Kept();
+    const beforeGap = this.hasGap ? this.kept.records : [];
+    if (this.hasGap) this.kept = new Kept();
+    this.hasGap = false;
     this.kept.add(fresh);
     this.shown.push(...this.search.apply(fresh));
-    const gone = new Set(this.kept.trim()), before = this.shown.length;
+    const gone = new Set([...beforeGap, ...this.kept.trim()]), before = this.shown.length;
     this.reader.forget(gone, true);
     this.unseen += gone.size;
     if (gone.size > 0) this.shown = this.shown.filter((record) => !gone.has(record));
@@ -3612,7 +3622,7 @@ export class RecordFilter {
 """#),
         ConsoleFile(
             path: "/console/records.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""f33b04cbbceddd31""#,
+            etag: #""fe7e075008bade94""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
@@ -3709,7 +3719,9 @@ function reading(label, base64, absent) {
   const buttons = Object.keys(views).map((name) => h("button", { onclick: () => show(name) }, name));
   const show = (name) => {
     buttons.forEach((button) => mark(button, "aria-pressed", button.textContent === name));
-    pre.replaceChildren(...views[name]());
+    // A JSON value may have more nodes than a call takes arguments.
+    pre.replaceChildren();
+    for (const node of views[name]()) pre.append(node);
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
     say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
   };
@@ -3731,7 +3743,8 @@ function reading(label, base64, absent) {
 export function details(record, close) {
   const headers = record.headers.map(({ name, value }) => {
     const { words, kind } = preview(value);
-    return [h("dt", name), h("dd", { class: kind }, words)];
+    const whole = value ? text(decode(value)) ?? hex(decode(value)) : words;
+    return [h("dt", name), h("dd", { class: kind }, whole)];
   });
   return [
     h(
