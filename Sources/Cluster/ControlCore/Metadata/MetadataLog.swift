@@ -52,7 +52,7 @@ final class MetadataLog {
 
     /// Applies new records up to the first one that cannot be, and publishes the state.
     ///
-    /// - Returns: The events that have changed the state.
+    /// - Returns: The accepted events; that of a repeated request is among them again.
     func apply(_ snapshot: LogSnapshot) -> (events: [ClusterEvent], failure: Fault?) {
         logStartOffset = snapshot.logStartOffset
         guard snapshot.highWatermark > next else { return ([], nil) }

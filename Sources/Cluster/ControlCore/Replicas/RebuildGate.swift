@@ -12,15 +12,15 @@ internal import Replication
 /// count on each other. Those that still run take turns to stop, by the numbers of their servers.
 ///
 /// Followers that lack an entry which their leader cannot read never get in sync. So an unsound leader that
-/// finds no successor stops once a majority is sound without it; that majority has every committed entry.
+/// cannot commit stops once a majority is sound without it; that majority has every committed entry.
 final class RebuildGate {
     private let context: ControlContext
     /// Milliseconds after which a replica that is not reported again counts as sound.
     private static let reportAge: Int64 = 3000
     /// Milliseconds in which a leader notices that a replica has stopped.
     private static let turn: Int64 = 4000
-    /// Milliseconds in which an unsound leader has to transfer its leadership.
-    private static let transferTimeout: Int64 = 10_000
+    /// Milliseconds in which the followers of an unsound leader may still catch up.
+    private static let stallTimeout: Int64 = 10_000
 
     /// The reports of an unsound replica.
     private struct Case {
@@ -28,8 +28,8 @@ final class RebuildGate {
         /// The times of the latest report and of the first.
         var time: Int64
         var since: Int64
-        /// The time of the first report in its present leadership; `nil` unless it leads.
-        var leadsSince: Int64?
+        /// The time since which it has led without being able to commit.
+        var stalledSince: Int64?
     }
 
     /// Each shard reports its own replicas.
@@ -49,7 +49,7 @@ final class RebuildGate {
             let known = unsound[replica.group]
             unsound[replica.group] = Case(
                 isStopped: replica.isStopped, time: now, since: known?.since ?? now,
-                leadsSince: replica.followers.isEmpty ? nil : known?.leadsSince ?? now)
+                stalledSince: replica.stalledVoters.isEmpty ? nil : known?.stalledSince ?? now)
         }
         let blocking = replicas.filter(blocksItsGroup).map(\.group)
         if !blocking.isEmpty { context.command(.stop(blocking)) }
@@ -74,16 +74,16 @@ final class RebuildGate {
         }
     }
 
-    /// Whether a replica has failed to transfer its leadership, and the others can elect a leader.
+    /// Whether a leader has been unable to commit for long, and the others can elect its successor.
     private func blocksItsGroup(_ replica: UnsoundReplica) -> Bool {
         let now = context.now.milliseconds
-        guard let since = unsound[replica.group]?.leadsSince, now - since >= Self.transferTimeout
+        guard let since = unsound[replica.group]?.stalledSince, now - since >= Self.stallTimeout
         else { return false }
-        let sound = replica.followers.count { server in
-            guard let known = failures[server] else { return false }
+        func isSound(_ server: UInt32) -> Bool {
+            guard server != context.own, let known = failures[server] else { return false }
             return now - known.time < Self.reportAge && !known.groups.contains(replica.group)
         }
-        return 2 * sound > replica.followers.count + 1
+        return replica.stalledVoters.allSatisfy { 2 * $0.count(where: isSound) > $0.count }
     }
 
     private func decide(by report: ServerReport, of leader: UInt32) {

@@ -45,6 +45,6 @@ package struct UnsoundReplica: Sendable, Equatable {
     package var group: GroupID
     /// Whether it takes no more part in its group.
     package var isStopped: Bool
-    /// The servers of the other voters while it leads; otherwise empty.
-    package var followers: [UInt32] = []
+    /// While it leads and cannot commit: the sets of servers in which a successor needs a majority.
+    package var stalledVoters: [[UInt32]] = []
 }

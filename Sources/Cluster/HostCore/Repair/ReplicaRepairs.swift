@@ -217,18 +217,29 @@ package final class ReplicaRepairs {
         budgets[group]?.rebuilds.isSpent(at: now) ?? false
     }
 
-    /// A replica that has to be copied anew, and may be.
+    /// A replica that has to be copied anew, if it may be or if it stalls its group.
     private func state(of group: GroupID) -> UnsoundReplica? {
         guard let found = cases[group], found.flaw != nil, !found.isContradicted,
-            !keepsFailing(group),
             node.journalFailure == nil
         else { return nil }
-        guard let replica = node.replica(of: group) else {
-            return found.isUnopened ? UnsoundReplica(group: group, isStopped: true) : nil
-        }
-        let voters = replica.raft.followers.map(\.id).filter(replica.raft.hasSettledVote)
+        let replica = node.replica(of: group)
+        let stalled = replica.map(stalledVoters) ?? []
+        guard replica != nil || found.isUnopened, !keepsFailing(group) || !stalled.isEmpty
+        else { return nil }
         return UnsoundReplica(
-            group: group, isStopped: replica.raft.hasFailed, followers: voters.map(\.server))
+            group: group, isStopped: replica?.raft.hasFailed ?? true, stalledVoters: stalled)
+    }
+
+    private func stalledVoters(of replica: Replica) -> [[UInt32]] {
+        guard replica.raft.role == .leader else { return [] }
+        let members = replica.raft.configuration
+        let sets =
+            members.isJoint
+            ? [members.voters, members.outgoing]
+            : [members.voters.filter(replica.raft.hasSettledVote)]
+        let inSync = replica.raft.followers.filter(\.isInSync).map(\.id) + [replica.id]
+        let canCommit = sets.allSatisfy { 2 * $0.count(where: inSync.contains) > $0.count }
+        return canCommit ? [] : sets.map { $0.map(\.server) }
     }
 
     // MARK: Looks

@@ -22,8 +22,8 @@ struct RebuildGateTests {
         /// The followers that are in sync.
         var inSync: Set<UInt32> = [2, 3]
         var isStopped = false
-        /// The other voters, if the replica leads.
-        var followers: [UInt32] = []
+        /// The sets of voters, if the replica leads and cannot commit.
+        var stalled: [[UInt32]] = []
         /// The servers that do not respond.
         var silent: Set<UInt32> = []
         private let context: ControlContext
@@ -56,7 +56,7 @@ struct RebuildGateTests {
                 context.now = NodeTime(wall: .none, milliseconds: second * 1000)
                 context.outputs = []
                 gate.submit([
-                    UnsoundReplica(group: .metadata, isStopped: isStopped, followers: followers)
+                    UnsoundReplica(group: .metadata, isStopped: isStopped, stalledVoters: stalled)
                 ])
                 for case .call(let server, _, _, _, let ticket) in context.outputs
                 where !silent.contains(server) {
@@ -113,22 +113,24 @@ struct RebuildGateTests {
         #expect(server.firstOrder(in: 20..<21)?.order == .stop)
     }
 
-    @Test("stops a leader whose followers cannot catch up, ten seconds into its leadership")
+    @Test("stops a leader that has been unable to commit for ten seconds")
     func blockingLeader() throws {
         var server = try Server(1, unsound: [1])
         server.inSync = []
         #expect(server.firstOrder(in: 0..<20) == nil)
-        server.followers = [2, 3]
+        server.stalled = [[1, 2, 3]]
         #expect(try #require(server.firstOrder(in: 20..<60)) == (.stop, 30))
     }
 
     @Test(
         "keeps such a leader while the other voters have no sound majority",
-        arguments: [([2], [1], []), ([2, 3], [1, 3], []), ([2, 3], [1], [3])]
-            as [([UInt32], Set<UInt32>, Set<UInt32>)])
-    func neededLeader(followers: [UInt32], unsound: Set<UInt32>, silent: Set<UInt32>) throws {
+        arguments: [
+            ([[1, 2]], [1], []), ([[1], [1, 2, 3]], [1], []),
+            ([[1, 2, 3]], [1, 3], []), ([[1, 2, 3]], [1], [3]),
+        ] as [([[UInt32]], Set<UInt32>, Set<UInt32>)])
+    func neededLeader(voters: [[UInt32]], unsound: Set<UInt32>, silent: Set<UInt32>) throws {
         var server = try Server(1, unsound: [1])
-        (server.inSync, server.followers) = ([], followers)
+        (server.inSync, server.stalled) = ([], voters)
         #expect(server.firstOrder(in: 0..<5) == nil)
         (server.unsound, server.silent) = (unsound, silent)
         #expect(server.firstOrder(in: 5..<60) == nil)
