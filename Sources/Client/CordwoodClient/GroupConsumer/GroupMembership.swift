@@ -125,8 +125,13 @@ struct GroupMembership: Sendable {
     /// Gives up all partitions without a chance to commit.
     mutating func lose() {
         guard phase == .active else { return }
+        let isHandlingRevocation = !ownership.releasing.isEmpty
         let known = endSession()
-        phase = known.isEmpty ? .active : .lost(known)
+        if !known.isEmpty {
+            phase = .lost(known)
+        } else if isHandlingRevocation {
+            phase = .lossAnnounced
+        }
     }
 
     /// Ends the delivery of events; only the first error counts.
@@ -198,6 +203,7 @@ struct GroupMembership: Sendable {
     /// Returns the commit of offsets, or why the member must not commit them.
     func commit(_ offsets: [GroupPartition: Offset]) -> Result<Commit, CordwoodError> {
         if case .lost = phase { return .failure(Self.sessionEnded) }
+        if phase == .lossAnnounced { return .failure(Self.sessionEnded) }
         if phase == .leaving || phase == .left, let failure { return .failure(failure) }
         var identified: [PartitionID: Offset] = [:]
         for (partition, offset) in offsets {

@@ -132,6 +132,18 @@ struct GroupMembershipTests {
         #expect(member.next() == .assigned([zero]))
     }
 
+    @Test("a session that ends during a revocation fails the commit, and delays the next join")
+    func lostWhileReleasing() {
+        let member = Member()
+        member.exchange([])
+        #expect(member.next() == .revoked([zero, one]))
+        member.now += .seconds(10)
+        #expect(member.send() == nil)
+        #expect((try? member.state.commit(member.state.processed).get()) == nil)
+        #expect(member.next() == nil)
+        #expect(member.send()?.epoch == 0)
+    }
+
     @Test("a lost connection keeps the session, and a response after its end is ignored")
     func lateResponse() {
         let member = Member()
