@@ -160,11 +160,19 @@ struct PartitionRouter: Sendable {
         }
         var valid = try await find(wanted.mapValues { _ in .start }, at: server)
         for (name, bounds) in valid {
+            wanted[name] = start(within: bounds)
             guard let old = cursors[name]?.next else { continue }
-            wanted[name] = old > bounds.uncommittedEnd ? options.start : nil
+            if old <= bounds.uncommittedEnd { wanted[name] = nil }
             if old >= bounds.logStartOffset { valid[name] = nil }
         }
         return wanted.isEmpty ? valid : valid.merging(try await find(wanted, at: server)) { $1 }
+    }
+
+    /// The start position, moved into a log: one offset cannot suit all partitions of a subscription.
+    private func start(within bounds: FoundOffset) -> StartPosition {
+        guard case .offset(let offset) = options.start else { return options.start }
+        if offset < bounds.logStartOffset { return .start }
+        return offset > bounds.uncommittedEnd ? .end : options.start
     }
 
     private func find(
