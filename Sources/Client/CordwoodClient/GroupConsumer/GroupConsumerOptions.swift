@@ -25,6 +25,8 @@ public struct GroupConsumerOptions: Sendable, Equatable {
     /// Whether records of open and aborted transactions are delivered.
     public var isolation = Isolation.committed
     /// Approximate limit for the buffered batches of all topics, in bytes, on top of 4 MiB a leader.
+    ///
+    /// A compressed batch counts with its compressed size, although it is buffered decoded.
     public var bytesMax = 16 << 20
 
     /// Creates options.

@@ -7,7 +7,8 @@ internal import Records
 
 /// Finds the leader and a valid offset for each partition that a member does not read yet.
 ///
-/// Each topic and leader gets one attempt a round, so an offline partition holds up no other.
+/// Each topic and leader gets one attempt a round, so an offline partition holds up no other. A leader
+/// that does not respond delays the next round by its timeout.
 struct PartitionRouter: Sendable {
     private typealias Cursors = [GroupPartition: FetchQueue.Cursor]
 
