@@ -204,7 +204,7 @@ def test_count_commits_exactly_the_printed_records(shared, client, topic):
 def test_a_start_offset_outside_the_log_moves_to_its_nearer_end(shared, client, topic, journal):
     client.produce(topic, [b"%d" % number for number in range(5)])
     shared.command("topic", "trim", topic, "--before", "3", "--yes")
-    assert shared.command("group", "consume", f"{topic}-b", topic, "--from", "0", "-n", "1") == "3\n"
+    assert shared.command("group", "consume", "early", topic, "--from", "0", "-n", "1") == "3\n"
     journal.swift("a", shared.address, topic, topic, "--from", "99")
     wait_for_commit(shared, topic, 5)
 
