@@ -16,6 +16,8 @@ final class ClusterOperator {
     private var random: SplitMix64
     /// The members whose disks were lost together with a majority.
     private var lost: Set<UInt32> = []
+    /// The members that had never started at the last attempt of a recovery.
+    private var unstarted: Set<UInt32> = []
     /// The successors of damaged stores that were given up; one may have been admitted just then.
     private var abandoned: [StoreID] = []
     /// The time before which each kind of repair is not asked for again.
@@ -277,8 +279,14 @@ final class ClusterOperator {
     private func recover(without servers: Set<UInt32>) {
         guard isDue("recover", every: 3000) else { return }
         lost = servers
-        world.request("recover without \(servers.sorted())", &random) { node, done throws(Fault) in
-            try node.recovery.recover(without: servers, then: done)
+        // The preview also names a server whose admission the loss has interrupted: it cannot start.
+        let waiting = state.servers.filter {
+            ($0.start?.incarnation ?? 0) == 0 && world.process(of: $0.number) == nil
+        }.map(\.number)
+        let named = servers.union(world.isCalm ? unstarted.intersection(waiting) : [])
+        unstarted = Set(waiting)
+        world.request("recover without \(named.sorted())", &random) { node, done throws(Fault) in
+            try node.recovery.recover(without: named, then: done)
         } reply: { [self] (result: Result<ClusterLosses, Fault>) in
             // The result names partitions whose last copy has failed; they need another run.
             guard case .success(let losses) = result, lost == servers,
