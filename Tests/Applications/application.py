@@ -15,6 +15,9 @@ from kafka_clients import Confluent, Record
 SECONDS = 240
 # Topic settings with which records are compacted, and tombstones purged, within a second.
 EAGER = {"max.compaction.lag.ms": "200", "delete.retention.ms": "0"}
+# Quix Streams exits with this error if the coordinator moves while it takes an assignment. That can
+# happen at any time, since leadership returns to the preferred replicas by itself.
+COORDINATOR_MOVED = b"Failed to get committed offsets: Broker: Not coordinator"
 
 
 class Application:
@@ -37,6 +40,7 @@ class Application:
     def start(self) -> None:
         self.state.mkdir()
         with open(self.log, "ab") as log:
+            self.log_start = log.tell()
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self.command], cwd=self.state,
                 stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
@@ -47,11 +51,20 @@ class Application:
         self.process.wait()
         shutil.rmtree(self.state, ignore_errors=True)
 
+    def restart_if_coordinator_moved(self) -> bool:
+        """Restarts an ended process, as its supervisor would; returns False for any other exit."""
+        if COORDINATOR_MOVED not in self.log.read_bytes()[self.log_start:]:
+            return False
+        self.destroy()
+        self.start()
+        return True
+
     def wait_for(self, observe: Callable[[], object], expected: object, what: str) -> None:
         """Waits until the observation is as expected. Fails at once if the process ends."""
         deadline = time.monotonic() + SECONDS
         while (found := observe()) != expected:
-            assert self.process.poll() is None, f"the application ended while waiting for {what}"
+            assert self.process.poll() is None or self.restart_if_coordinator_moved(), (
+                f"the application ended while waiting for {what}")
             assert time.monotonic() < deadline, f"{what}: expected {expected}, found {found}"
             time.sleep(0.25)
 
