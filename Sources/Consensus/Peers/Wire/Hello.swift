@@ -93,6 +93,8 @@ extension Hello {
         guard let clusterName = reader.text(sizeMax: Self.textSizeMax),
             let address = reader.text(sizeMax: Self.addressSizeMax)
         else { throw .malformed("a hello") }
+        // An address is only sent with a cluster name.
+        guard !clusterName.isEmpty else { return }
         identity.clusterName = clusterName
         identity.address = address
     }

@@ -111,6 +111,8 @@ struct HandshakeTests {
         let early = Self.hello(1)
         #expect(whole.encoded.starts(with: early.encoded))
         #expect(try Hello(decoding: EntryBytes(copying: early.encoded)) == early)
+        let addressWithoutName = early.encoded + [0, 0, 0, 0, 1, 104]
+        #expect(try Hello(decoding: EntryBytes(copying: addressWithoutName)) == early)
         for flaw in [[1], [1, 2, 3], [0, 0, 1, 99], [65] + Array(repeating: 0, count: 65 * 16)]
             as [[UInt8]]
         {
