@@ -83,6 +83,26 @@ def test_calls_outlive_the_age_of_their_connection(make_server):
     connection.close()
 
 
+@pytest.mark.parametrize("goaways", [1, 2])
+def test_a_call_that_crosses_goaway_leaves_the_others_alone(make_server, goaways):
+    server = make_server({"limits.connection.age": "1s"})
+    connection = http2.Connection(server.address)
+    running = connection.call("ProduceStream", request(b"before"))
+    connection.expect(GOAWAY)
+    if goaways == 2:
+        connection.send(frame(PING, ACK, 0, connection.expect(PING)))
+        connection.expect(GOAWAY)
+    late = connection.call("ProduceStream")
+    discarded = message(late, request(b"late"))
+    connection.send(discarded, frame(http2.WINDOW_UPDATE, 0, late, struct.pack(">I", 1)))
+    assert connection.expect(http2.WINDOW_UPDATE) == struct.pack(">I", len(discarded) - 9)
+    connection.send(message(running, request(b"after")), frame(DATA, END_STREAM, running))
+    connection.expect(HEADERS, running, END_STREAM)
+    connection.close()
+    stored = Client(server.channel()).read("default")
+    assert [value for _, value in stored] == [b"before", b"after"]
+
+
 def test_a_call_that_the_server_ends_says_so(make_server):
     server = make_server({"limits.connection.age": "1s", "limits.connection.grace": "1s"})
     client = Client(server.channel())

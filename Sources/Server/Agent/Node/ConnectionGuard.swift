@@ -137,6 +137,7 @@ final class ConnectionGuard: ChannelInboundHandler {
             // that handler would pass it on to all calls and so end them.
             let http2 = try? context.pipeline.syncOperations.context(
                 handlerType: NIOHTTP2Handler.self)
+            try? context.pipeline.syncOperations.handler(type: ControlFrameGuard.self).noteGoAway()
             http2?.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
             examine(context)
         case .leaving, .ending: break

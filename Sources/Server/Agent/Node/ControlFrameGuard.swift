@@ -3,16 +3,18 @@
 internal import NIOCore
 internal import NIOHTTP2
 
-/// Answers pings and ends cancelled calls in front of the transport's HTTP/2 handler.
+/// Handles the frames of honest clients for which the HTTP/2 handler would close their connection.
 ///
 /// That handler closes a connection after 200 pings or 200 cancelled calls in 30 s, and reports
 /// that it has processed no call, so that clients send all of them again. The transport has no
 /// setting for this, and honest clients reach these limits within seconds: grpc-go sends a ping
 /// after almost every response to measure the connection, and one stalled disk lets hundreds of
-/// calls time out.
+/// calls time out. It also closes a connection at the first message of a call that crossed the
+/// server's GOAWAY, which RFC 9113 6.8 says to ignore.
 ///
 ///     PING after a response ──▶ answered here
 ///     RST_STREAM ─────────────▶ closes the call's channel
+///     frames of a late call ──▶ discarded
 ///     all other frames ───────▶ the HTTP/2 handler
 ///
 /// Other pings go to the transport, which checks them against `limits.keepalive.client_min`.
@@ -28,6 +30,9 @@ final class ControlFrameGuard: ChannelDuplexHandler {
     /// more slowly.
     static let cancellationsPerSecond = 5000
 
+    /// The largest payload of a frame, in bytes.
+    static let payloadSizeMax = 64 << 10
+
     /// Bytes that were not passed on yet: less than a frame, except while ``isHeld``.
     private var input = ByteBuffer()
     /// Bytes to pass on without parsing: the HTTP/2 preface, then the rest of a frame.
@@ -42,6 +47,14 @@ final class ControlFrameGuard: ChannelDuplexHandler {
     /// Whether a cancellation waits for the client to read, or for the next second.
     private var isHeld = false
     private var hasHeldRead = false
+    /// The last call that the HTTP/2 handler has accepted.
+    private var lastCall = HTTP2StreamID.rootStream
+    private var hasSentGoAway = false
+    /// Discarded bytes that are not yet returned to the client's flow-control window.
+    private var discardedBytes = 0
+
+    /// Notes that the HTTP/2 handler refuses new calls.
+    func noteGoAway() { hasSentGoAway = true }
 
     /// Registers a call, whose channel is closed when the client cancels it.
     func add(_ call: any Channel) throws {
@@ -49,6 +62,7 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             return
         }
         calls[id] = call
+        lastCall = max(lastCall, id)
         call.closeFuture.assumeIsolated().whenComplete { _ in self.calls[id] = nil }
     }
 
@@ -65,12 +79,18 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             hasUnflushedPing = false
             context.flush()
         }
+        restoreWindow(context)
         context.fireChannelReadComplete()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         context.fireChannelWritabilityChanged()
-        if context.channel.isWritable { resume(context) }
+        guard context.channel.isWritable else { return }
+        resume(context)
+        // The event can come between two writes of one frame.
+        if discardedBytes > 0 {
+            context.eventLoop.assumeIsolated().execute { self.restoreWindow(context) }
+        }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -84,10 +104,14 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             let (count, frame) = scan()
             if count > 0, let passed = take(count) {
                 context.fireChannelRead(wrapInboundOut(passed))
+                // The HTTP/2 handler may have accepted the call just now.
+                if case .late = frame { continue }
             }
             switch frame {
             case .ping: answerPing(context)
             case .reset(let id): cancel(id, context)
+            case .late(let header):
+                if take(header.frameSize) != nil, header.isData { discardedBytes += header.length }
             case nil: return
             }
         }
@@ -101,13 +125,30 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             position += count
             passing -= count
             guard passing == 0, let header = FrameHeader(input, at: position) else { break }
-            if let frame = ControlFrame(header), frame != .ping || hasAnswered {
+            if let frame = late(header) ?? ControlFrame(header), frame != .ping || hasAnswered {
                 guard input.writerIndex - position >= header.frameSize else { break }
                 return (position - input.readerIndex, frame)
             }
             passing = header.frameSize
         }
         return (position - input.readerIndex, nil)
+    }
+
+    /// Recognizes the frames of a refused call. Its headers pass, since they change HPACK's state.
+    private func late(_ header: FrameHeader) -> ControlFrame? {
+        guard hasSentGoAway, Int(header.stream) > Int(lastCall),
+            header.isData || header.isWindowUpdate, header.length <= Self.payloadSizeMax
+        else { return nil }
+        return .late(header)
+    }
+
+    /// Sends a WINDOW_UPDATE for the discarded bytes, so that running calls do not stall.
+    private func restoreWindow(_ context: ChannelHandlerContext) {
+        guard discardedBytes > 0, context.channel.isWritable else { return }
+        var update = context.channel.allocator.buffer(bytes: [0, 0, 4, 8, 0, 0, 0, 0, 0])
+        update.writeInteger(Int32(clamping: discardedBytes))
+        discardedBytes = 0
+        context.writeAndFlush(wrapOutboundOut(update), promise: nil)
     }
 
     private func take(_ count: Int) -> ByteBuffer? {
@@ -184,6 +225,8 @@ final class ControlFrameGuard: ChannelDuplexHandler {
 private enum ControlFrame: Equatable {
     case ping
     case reset(HTTP2StreamID)
+    /// DATA or WINDOW_UPDATE of a call that began after GOAWAY.
+    case late(FrameHeader)
 
     static let pingSize = FrameHeader.size + 8
     static let resetSize = FrameHeader.size + 4
@@ -201,7 +244,7 @@ private enum ControlFrame: Equatable {
 }
 
 /// The nine bytes in front of each frame (RFC 9113 4.1).
-private struct FrameHeader {
+private struct FrameHeader: Equatable {
     static let size = 9
     static let flagsPlace = 4
 
@@ -213,6 +256,8 @@ private struct FrameHeader {
     var frameSize: Int { Self.size + length }
     /// Whether it is DATA or HEADERS.
     var carriesAnswer: Bool { type <= 1 }
+    var isData: Bool { type == 0 }
+    var isWindowUpdate: Bool { type == 8 }
 
     /// Reads the header at a position; `nil` if it is incomplete.
     init?(_ bytes: ByteBuffer, at place: Int? = nil) {

@@ -47,7 +47,7 @@ enum TransportSettings {
             compression: Config.Compression(enabledAlgorithms: .none),
             connection: connection,
             http2: Config.HTTP2(
-                maxFrameSize: 64 << 10,
+                maxFrameSize: ControlFrameGuard.payloadSizeMax,
                 // Bytes that a client may have in flight: enough for 1 GB/s at a round trip of 1
                 // ms.
                 targetWindowSize: 1 << 20,
