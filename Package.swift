@@ -304,10 +304,11 @@ let package = Package(
             [
                 "AccessCore", "Records", "Faults", "Bytes", grpcCore, grpcProtobuf, swiftProtobuf,
             ], settings: generated),
+        module("Protocols/GoAway", [grpcTransport, nioCore, http2]),
         module(
             "Protocols/LogService",
             [
-                "TransactionCore",
+                "TransactionCore", "GoAway",
                 "LogAPI", "BrokerRuntime", "Traces", "Meters", "GroupCore", "ClusterCore",
                 "AccessCore", "CommitLog", "Encryption", "Records", "Faults", "Bytes", grpcCore,
                 grpcTransport, grpcProtobuf, swiftProtobuf, deque,
@@ -318,7 +319,7 @@ let package = Package(
             "Client/CordwoodClient",
             [
                 "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", "Bytes",
-                grpcCore, grpcTransport, grpcProtobuf, nioCore, deque, logging, lifecycle,
+                "GoAway", grpcCore, grpcTransport, grpcProtobuf, nioCore, deque, logging, lifecycle,
             ]),
         module(
             "Client/CordwoodTesting",
@@ -523,6 +524,8 @@ let package = Package(
                 "AccessCore", "CommitLog", "SimulatedDisk", "Disk", "Threading", "Compression",
                 "Records", "Faults", "Bytes", crypto, nioCore, nioEmbedded, logging,
             ]),
+        tests(
+            "Protocols/GoAwayTests", ["GoAway", grpcTransport, nioCore, nioEmbedded, http2, hpack]),
         tests("Protocols/LogAPITests", ["LogAPI", "Records", swiftProtobuf]),
         tests(
             "Protocols/LogServiceTests",

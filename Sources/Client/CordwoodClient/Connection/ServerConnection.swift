@@ -3,6 +3,7 @@
 internal import Encryption
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
+internal import GoAway
 internal import LogAPI
 internal import Synchronization
 
@@ -49,6 +50,7 @@ final class ServerConnection: Sendable {
             let tls = address.socket == nil ? tls : nil
             config.channelDebuggingCallbacks.onCreateTCPConnection = attempts.tracking(
                 tls?.connector(to: address.hostName, report: tlsFailure.note))
+            config.channelDebuggingCallbacks.refuseLateStreams()
             let transport = try Transport(
                 target: address.target, transportSecurity: tls == nil ? .plaintext : .customSecure,
                 config: config)

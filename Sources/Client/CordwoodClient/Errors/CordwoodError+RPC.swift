@@ -96,7 +96,8 @@ extension CordwoodError {
     ///
     /// A server that refuses a stream has not processed it (RFC 9113 §8.7).
     var isFromClosing: Bool {
-        message.contains("no subchannel available") || message.contains("refused stream")
+        ["no subchannel available", "subchannel isn't ready", "refused stream"]
+            .contains { message.contains($0) }
     }
 
     private static let refusal = "connection refused"

@@ -5,6 +5,7 @@ internal import Encryption
 internal import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
+internal import GoAway
 internal import Synchronization
 
 /// The connections to the gRPC ports of the other servers.
@@ -30,6 +31,7 @@ final class ServerConnections: Sendable {
             if let tls {
                 config.channelDebuggingCallbacks.onCreateTCPConnection = tls.connector
             }
+            config.channelDebuggingCallbacks.refuseLateStreams()
             do {
                 client = GRPCClient(
                     transport: try HTTP2ClientTransport.Posix(

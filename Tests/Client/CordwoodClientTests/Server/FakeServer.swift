@@ -17,7 +17,7 @@ final class FakeServer: Sendable {
     /// Starts a server; the default is any free port.
     init(
         _ log: FakeLog, port: Int = 0, groups: FakeGroupService = FakeGroupService(),
-        place: FakePlace? = nil
+        place: FakePlace? = nil, interceptors: [any ServerInterceptor] = []
     ) async throws {
         let transport = HTTP2ServerTransport.Posix(
             address: .ipv4(host: "127.0.0.1", port: port), transportSecurity: .plaintext)
@@ -26,7 +26,8 @@ final class FakeServer: Sendable {
             groups,
         ]
         if let place { services += [FakeProducerService(), FakeBookService(place: place)] }
-        let server = GRPCServer(transport: transport, services: services)
+        let server = GRPCServer(
+            transport: transport, services: services, interceptors: interceptors)
         self.server = server
         task = Task { try await server.serve() }
         let port = try await transport.listeningAddress.ipv4?.port ?? 0
@@ -55,10 +56,10 @@ final class FakeServer: Sendable {
 /// Runs a server with a client for it.
 func withFakeServer(
     _ log: FakeLog, requestTimeout: Duration? = nil, retryTimeout: Duration? = nil,
-    groups: FakeGroupService = FakeGroupService(),
+    groups: FakeGroupService = FakeGroupService(), interceptors: [any ServerInterceptor] = [],
     _ body: (CordwoodClient, FakeServer) async throws -> Void
 ) async throws {
-    let server = try await FakeServer(log, groups: groups)
+    let server = try await FakeServer(log, groups: groups, interceptors: interceptors)
     var configuration = CordwoodClient.Configuration(server: "127.0.0.1:\(server.port)")
     if let requestTimeout { configuration.requestTimeout = requestTimeout }
     if let retryTimeout { configuration.retryTimeout = retryTimeout }

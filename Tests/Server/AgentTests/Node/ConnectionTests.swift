@@ -98,8 +98,10 @@ struct ConnectionTests {
                         let end = ContinuousClock.now + .milliseconds(2500)
                         var number = 0
                         while .now < end {
-                            try await producer.sendAndWait(Record("\(number)"))
-                            #expect(try await records.next()?.text == "\(number)")
+                            let stored = try await producer.sendAndWait(Record("\(number)"))
+                            try #require(stored.offset.rawValue == Int64(number))
+                            let text = try await records.next()?.text
+                            try #require(text == "\(number)")
                             number += 1
                         }
                     }

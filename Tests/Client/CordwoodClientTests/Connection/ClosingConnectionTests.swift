@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import GRPCCore
+import Synchronization
+import Testing
+
+@testable import CordwoodClient
+
+@Suite("Calls that begin on a closing connection", .timeLimit(.minutes(10)))
+struct ClosingConnectionTests {
+    /// Fails the first call of a method without accepting it, in the transport's words.
+    private final class FirstCallLoss: ServerInterceptor {
+        let method: String
+        let message: String
+        let calls = Atomic(0)
+
+        init(of method: String, _ message: String) {
+            self.method = method
+            self.message = message
+        }
+
+        func intercept<Input: Sendable, Output: Sendable>(
+            request: StreamingServerRequest<Input>, context: ServerContext,
+            next:
+                @concurrent @Sendable (StreamingServerRequest<Input>, ServerContext) async throws ->
+                StreamingServerResponse<Output>
+        ) async throws -> StreamingServerResponse<Output> {
+            guard context.descriptor.method == method,
+                calls.add(1, ordering: .relaxed).oldValue == 0
+            else { return try await next(request, context) }
+            // Time for a client to send too early.
+            try await Task.sleep(for: .milliseconds(100))
+            throw RPCError(code: .unavailable, message: message)
+        }
+    }
+
+    @Test(
+        "a producer sends no batch before its stream is accepted",
+        arguments: ProducerOptions.Guarantee.allCases)
+    func stream(guarantee: ProducerOptions.Guarantee) async throws {
+        let log = FakeLog(topic: "t")
+        let loss = FirstCallLoss(of: "ProduceStream", "Stream unexpectedly closed.")
+        try await withFakeServer(log, interceptors: [loss]) { client, _ in
+            let options = ProducerOptions(linger: .zero, guarantee: guarantee)
+            try await client.withProducer("t", options) { producer in
+                try await producer.sendAndWait(Record("a"))
+                #expect(producer.progress == ProducerProgress(storedCount: 1))
+            }
+        }
+        #expect(try log.texts() == ["a"])
+        let calls = loss.calls.load(ordering: .relaxed)
+        #expect(calls == 2)
+    }
+
+    @Test(
+        "a call that was not sent is retried",
+        arguments: [
+            "Channel isn't ready, no subchannel available.", "subchannel isn't ready",
+            "Stream unexpectedly closed: received RST_STREAM frame (0x7: refused stream).",
+        ])
+    func unsent(message: String) async throws {
+        let log = FakeLog(topic: "t")
+        let loss = FirstCallLoss(of: "Produce", message)
+        try await withFakeServer(log, interceptors: [loss]) { client, _ in
+            try await client.produce("t", Record("a"))
+        }
+        #expect(try log.texts() == ["a"])
+        let calls = loss.calls.load(ordering: .relaxed)
+        #expect(calls == 2)
+    }
+}
