@@ -6,8 +6,10 @@ public import SimulationCore
 public struct ServersOptions: RunOptions {
     /// The number of servers at the beginning; 1 to 6, drawn from the seed, if `nil`.
     public var serverCount: Int?
-    /// Whether the seed may give the servers a write-ahead log.
-    public var allowsWAL = true
+    /// Whether the servers have a write-ahead log; drawn from the seed if `nil`.
+    public var hasWAL: Bool?
+    /// Whether files are damaged, which takes three servers; drawn from the seed if `nil`.
+    public var damagesFiles: Bool?
     /// The log shards of each server; 1, 2 or 5, drawn from the seed, if `nil`.
     public var shardCount: Int?
     /// Whether topics are compacted; drawn from the seed if `nil`.

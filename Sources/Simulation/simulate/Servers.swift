@@ -37,8 +37,13 @@ struct Servers: ParsableCommand {
     @Option(help: "The log shards of each server, 1 to 8; drawn at each start if left out.")
     var shards: Int?
 
-    @Flag(help: "Give no server a write-ahead log.")
-    var noWal = false
+    @Flag(
+        inversion: .prefixedNo, help: "Give the servers a write-ahead log in every run, or in none."
+    )
+    var wal: Bool?
+
+    @Flag(help: "Damage files in every run, with at least 3 servers.")
+    var damage = false
 
     @Flag(help: "Compact the topics in every run.")
     var compact = false
@@ -66,6 +71,9 @@ struct Servers: ParsableCommand {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
         }
+        if damage, let servers, servers < 3 {
+            throw ValidationError("--damage needs at least 3 servers")
+        }
         guard shards.map((1...8).contains) ?? true else {
             throw ValidationError("--shards must be 1 to 8")
         }
@@ -84,8 +92,8 @@ extension Servers: SeededCommand {
         if let servers { arguments += ["--servers", "\(servers)"] }
         if let shards { arguments += ["--shards", "\(shards)"] }
         let flags = [
-            ("--no-wal", noWal), ("--compact", compact), ("--transactions", transactions),
-            ("--groups", groups),
+            ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
+            ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -93,7 +101,8 @@ extension Servers: SeededCommand {
     var options: [ServersOptions] {
         var options = ServersOptions()
         options.serverCount = servers
-        options.allowsWAL = !noWal
+        options.hasWAL = wal
+        options.damagesFiles = damage ? true : nil
         options.shardCount = shards
         options.compacts = compact ? true : nil
         options.hasTransactions = transactions ? true : nil

@@ -12,8 +12,8 @@ struct RepairPlan {
     /// Whether a server joins just before that.
     let joinsFirst: Bool
 
-    init(_ random: inout SplitMix64, serverCount: Int) {
-        damagesFiles = random.happens(percent: 35) && serverCount >= 3
+    init(_ random: inout SplitMix64, serverCount: Int, damages: Bool?) {
+        damagesFiles = (damages ?? random.happens(percent: 35)) && serverCount >= 3
         termsMax = random.pick([1, 2, 1024, 1024])
         probesHealth = random.happens(percent: 20)
         joinsFirst = random.happens(percent: 50)

@@ -65,7 +65,7 @@ struct ServersPlan {
         var aside = random
         aside = SplitMix64(seed: ~aside.next())
         let drawn = random.pick([1, 1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6])
-        serverCount = options.serverCount ?? drawn
+        serverCount = options.serverCount ?? (options.damagesFiles == true ? max(drawn, 3) : drawn)
         isStandalone = random.happens(percent: serverCount == 1 ? 60 : 10)
         let busy = random.time(4000...16_000)
         foundingTime =
@@ -94,10 +94,10 @@ struct ServersPlan {
         probesCutLink = random.happens(percent: 15)
         probesCopies = random.happens(percent: 8)
         hasGossip = random.happens(percent: 80)
-        repairs = RepairPlan(&aside, serverCount: serverCount)
+        repairs = RepairPlan(&aside, serverCount: serverCount, damages: options.damagesFiles)
         acts = repairs.acts(
             with: Self.drawActs(&random, during: busy, around: idle), &aside, duration: duration)
-        wal = options.allowsWAL && aside.happens(percent: 70) ? Self.drawWAL(&aside) : nil
+        wal = options.hasWAL ?? aside.happens(percent: 70) ? Self.drawWAL(&aside) : nil
         shardCounts = options.shardCount.map { [$0] } ?? aside.pick([[1], [1, 2, 5]])
         let isOld = repairs.termsMax < TermHistory.termsMax && aside.happens(percent: 50)
         limits.termsMax = repairs.termsMax
