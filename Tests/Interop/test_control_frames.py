@@ -2,6 +2,7 @@
 """Pings, cancelled calls and the end of a connection harm no other call on it."""
 
 import os
+import pathlib
 import shutil
 import struct
 import subprocess
@@ -101,6 +102,40 @@ def test_a_call_that_crosses_goaway_leaves_the_others_alone(make_server, goaways
     connection.close()
     stored = Client(server.channel()).read("default")
     assert [value for _, value in stored] == [b"before", b"after"]
+
+
+def test_hundreds_of_calls_may_cross_goaway(make_server):
+    server = make_server({"limits.connection.age": "1s"})
+    connection = http2.Connection(server.address)
+    running = connection.call("ProduceStream")
+    connection.expect(GOAWAY)
+    ping = connection.expect(PING)
+    for _ in range(250):
+        connection.call("Produce", request(b"late"), ends=True)
+    connection.send(frame(PING, ACK, 0, ping))
+    for _ in range(2):
+        assert connection.expect(GOAWAY) == struct.pack(">II", running, 0)
+    connection.send(message(running, request(b"after")))
+    connection.expect(DATA, running)
+    connection.close()
+    assert [value for _, value in Client(server.channel()).read("default")] == [b"after"]
+
+
+def test_reads_that_end_inside_a_frame_take_no_memory(make_server):
+    server = make_server({"limits.connection.age": "1s"})
+    connection = http2.Connection(server.address)
+    connection.call("ProduceStream")
+    connection.expect(GOAWAY)
+    data = frame(DATA, 0, connection.call("ProduceStream"), bytes(60_000))
+    statm = pathlib.Path(f"/proc/{server.process.pid}/statm")
+    before = int(statm.read_text().split()[1])
+    connection.send(data[:100])
+    for _ in range(2000):
+        connection.send(data[100:], data[:100])
+        connection.expect(http2.WINDOW_UPDATE)
+    growth = (int(statm.read_text().split()[1]) - before) * os.sysconf("SC_PAGE_SIZE")
+    assert growth < 2000 * len(data) / 2
+    connection.close()
 
 
 def test_a_call_that_the_server_ends_says_so(make_server):

@@ -33,6 +33,9 @@ final class ControlFrameGuard: ChannelDuplexHandler {
     /// The largest payload of a frame, in bytes.
     static let payloadSizeMax = 64 << 10
 
+    /// Late calls that are refused one by one; the HTTP/2 handler closes the connection after 200.
+    private static let refusalsMax = 100
+
     /// Bytes that were not passed on yet: less than a frame, except while ``isHeld``.
     private var input = ByteBuffer()
     /// Bytes to pass on without parsing: the HTTP/2 preface, then the rest of a frame.
@@ -50,6 +53,8 @@ final class ControlFrameGuard: ChannelDuplexHandler {
     /// The last call that the HTTP/2 handler has accepted.
     private var lastCall = HTTP2StreamID.rootStream
     private var hasSentGoAway = false
+    private var lateCallCount = 0
+    private var hasNamedLastCall = false
     /// Discarded bytes that are not yet returned to the client's flow-control window.
     private var discardedBytes = 0
 
@@ -70,7 +75,12 @@ final class ControlFrameGuard: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        if input.readableBytes == 0 { input = bytes } else { input.writeBuffer(&bytes) }
+        if input.readableBytes == 0 {
+            input = bytes
+        } else {
+            input.discardReadBytes()
+            input.writeBuffer(&bytes)
+        }
         relay(context)
     }
 
@@ -102,6 +112,7 @@ final class ControlFrameGuard: ChannelDuplexHandler {
     private func relay(_ context: ChannelHandlerContext) {
         while !isHeld {
             let (count, frame) = scan()
+            if lateCallCount > Self.refusalsMax, !hasNamedLastCall { nameLastCall(context) }
             if count > 0, let passed = take(count) {
                 context.fireChannelRead(wrapInboundOut(passed))
                 // The HTTP/2 handler may have accepted the call just now.
@@ -129,6 +140,7 @@ final class ControlFrameGuard: ChannelDuplexHandler {
                 guard input.writerIndex - position >= header.frameSize else { break }
                 return (position - input.readerIndex, frame)
             }
+            if hasSentGoAway, header.isHeaders { lateCallCount += 1 }
             passing = header.frameSize
         }
         return (position - input.readerIndex, nil)
@@ -140,6 +152,15 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             header.isData || header.isWindowUpdate, header.length <= Self.payloadSizeMax
         else { return nil }
         return .late(header)
+    }
+
+    /// Sends the final GOAWAY early, after which the HTTP/2 handler ignores new calls.
+    private func nameLastCall(_ context: ChannelHandlerContext) {
+        hasNamedLastCall = true
+        let goAway = HTTP2Frame(
+            streamID: .rootStream,
+            payload: .goAway(lastStreamID: lastCall, errorCode: .noError, opaqueData: nil))
+        context.pipeline.syncOperations.writeAndFlush(NIOAny(goAway), promise: nil)
     }
 
     /// Sends a WINDOW_UPDATE for the discarded bytes, so that running calls do not stall.
@@ -240,36 +261,5 @@ private enum ControlFrame: Equatable {
         case (3, 4) where header.stream != 0: self = .reset(HTTP2StreamID(Int(header.stream)))
         default: return nil
         }
-    }
-}
-
-/// The nine bytes in front of each frame (RFC 9113 4.1).
-private struct FrameHeader: Equatable {
-    static let size = 9
-    static let flagsPlace = 4
-
-    let length: Int
-    let type: UInt8
-    let flags: UInt8
-    let stream: UInt32
-
-    var frameSize: Int { Self.size + length }
-    /// Whether it is DATA or HEADERS.
-    var carriesAnswer: Bool { type <= 1 }
-    var isData: Bool { type == 0 }
-    var isWindowUpdate: Bool { type == 8 }
-
-    /// Reads the header at a position; `nil` if it is incomplete.
-    init?(_ bytes: ByteBuffer, at place: Int? = nil) {
-        let place = place ?? bytes.readerIndex
-        guard bytes.writerIndex - place >= Self.size,
-            let start = bytes.getInteger(at: place, as: UInt32.self),
-            let flags = bytes.getInteger(at: place + Self.flagsPlace, as: UInt8.self),
-            let stream = bytes.getInteger(at: place + 5, as: UInt32.self)
-        else { return nil }
-        length = Int(start >> 8)
-        type = UInt8(truncatingIfNeeded: start)
-        self.flags = flags
-        self.stream = stream & 0x7fff_ffff
     }
 }
