@@ -75,14 +75,12 @@ extension ProducerEngine {
     private func streamOnce(_ lane: ProducerLane, _ server: ServerConnection) async -> CordwoodError
     {
         let started = ContinuousClock.now
-        let isAccepted = Monitor(false)
         do {
             try await server.stream {
                 try await self.client.watchLeader(
                     of: self.state.withLock { $0.accumulator.partitions(in: lane.number) },
                     in: self.topic, at: server, patience: .seconds(1)
                 ) {
-                    guard isAccepted.read({ $0 }) else { return started }
                     let isWaiting = self.state.withLock {
                         $0.accumulator.oldestInFlight(in: lane.number) != nil
                     }
@@ -92,16 +90,11 @@ extension ProducerEngine {
                 try await server.log.produceStream(
                     options: options
                 ) { writer in
-                    // A stream that opens on a closing connection can end without a response, which
-                    // would leave the outcome of its batches unknown.
-                    await isAccepted.wait { $0 }
                     while let batches = await self.nextBatches(of: lane) {
                         try await writer.write(contentsOf: batches.map(self.request))
                     }
                 } onResponse: { response in
                     acceptance.mark()
-                    _ = try response.accepted.get()
-                    isAccepted.update { $0 = true }
                     var backoff = Backoff()
                     for try await answer in response.messages {
                         if try await self.settleOldest(of: lane, answer, backoff: &backoff) {
@@ -213,8 +206,10 @@ extension ProducerEngine {
     ) {
         // A server that ends the stream itself has answered every batch that it accepted, and one
         // that stored a numbered batch does not store it again. A forwarder may have passed later
-        // batches to other leaders.
-        let isCertain = loss.code == .shuttingDown && !server.isForwarder || isIdempotent
+        // batches to other leaders. A refused stream has delivered nothing.
+        let isCertain =
+            (loss.code == .shuttingDown || loss.isFromClosing) && !server.isForwarder
+            || isIdempotent
         switch options.guarantee {
         case .atMostOnce where !isCertain:
             var error = loss

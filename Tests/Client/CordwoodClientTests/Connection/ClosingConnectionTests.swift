@@ -8,6 +8,9 @@ import Testing
 
 @Suite("Calls that begin on a closing connection", .timeLimit(.minutes(10)))
 struct ClosingConnectionTests {
+    private static let refusal =
+        "Stream unexpectedly closed: received RST_STREAM frame (0x7: refused stream)."
+
     /// Fails the first call of a method without accepting it, in the transport's words.
     private final class FirstCallLoss: ServerInterceptor {
         let method: String
@@ -28,18 +31,17 @@ struct ClosingConnectionTests {
             guard context.descriptor.method == method,
                 calls.add(1, ordering: .relaxed).oldValue == 0
             else { return try await next(request, context) }
-            // Time for a client to send too early.
-            try await Task.sleep(for: .milliseconds(100))
+            for try await _ in request.messages { break }
             throw RPCError(code: .unavailable, message: message)
         }
     }
 
     @Test(
-        "a producer sends no batch before its stream is accepted",
+        "the batches of a refused stream are not in doubt",
         arguments: ProducerOptions.Guarantee.allCases)
     func stream(guarantee: ProducerOptions.Guarantee) async throws {
         let log = FakeLog(topic: "t")
-        let loss = FirstCallLoss(of: "ProduceStream", "Stream unexpectedly closed.")
+        let loss = FirstCallLoss(of: "ProduceStream", Self.refusal)
         try await withFakeServer(log, interceptors: [loss]) { client, _ in
             let options = ProducerOptions(linger: .zero, guarantee: guarantee)
             try await client.withProducer("t", options) { producer in
@@ -56,7 +58,7 @@ struct ClosingConnectionTests {
         "a call that was not sent is retried",
         arguments: [
             "Channel isn't ready, no subchannel available.", "subchannel isn't ready",
-            "Stream unexpectedly closed: received RST_STREAM frame (0x7: refused stream).",
+            refusal,
         ])
     func unsent(message: String) async throws {
         let log = FakeLog(topic: "t")
