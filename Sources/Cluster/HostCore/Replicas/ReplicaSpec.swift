@@ -172,6 +172,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         case .own(_, let hash, let log): (settings, logGroup) = (self.settings(of: log), hash)
         }
         let isMarked = try prepareFolder(in: directory, hasVoted: own?.isForgotten == false)
+        if isMarked, let folder { settings.isFreshCopy = try checkFreshCopy(folder, in: directory) }
         do throws(WALError) {
             // A replica that is being rebuilt gets all its records again.
             if let folder {
@@ -210,6 +211,17 @@ package struct ReplicaSpec: Sendable, Equatable {
                 throw error
             }
             return try open()
+        }
+    }
+
+    /// Returns whether a marked log has lost nothing, nor can by the replay of parked records.
+    private func checkFreshCopy(
+        _ folder: ReplicaFolder, in directory: DataDirectory
+    ) throws(Fault) -> Bool {
+        let (aside, parked) = (aside(in: directory), directory.wal.parkedPath(of: folder.name))
+        return try onDisk { () throws(FileError) in
+            if try directory.fileSystem.status(of: parked) != nil { try aside.make() }
+            return try aside.hasFreshCopy
         }
     }
 

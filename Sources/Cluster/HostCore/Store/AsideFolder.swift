@@ -4,7 +4,8 @@ internal import Disk
 
 /// The files of a replica that is being rebuilt, which are kept until the new copy is complete.
 ///
-/// The folder also is the durable mark of the rebuild: while it exists, the replica starts without a vote.
+/// The folder also is the durable mark of the rebuild: while it exists, the replica starts without a vote,
+/// unless its log is a fresh copy that had caught up.
 struct AsideFolder {
     /// The end of the folder's name; the rest is that of the replica's folder.
     static let suffix = ".damaged"
@@ -27,9 +28,18 @@ struct AsideFolder {
     /// The replica's earlier folder, inside of this one.
     private var keptPath: String { path + "/log" }
 
-    /// Makes the folder, durably.
+    private var freshPath: String { path + "/fresh" }
+
+    /// Whether the replica's log began empty after the latest loss.
+    var hasFreshCopy: Bool {
+        get throws(FileError) { try files.status(of: freshPath) != nil }
+    }
+
+    /// Marks a loss in the present log, durably.
     func make() throws(FileError) {
         try files.createDirectory(path)
+        try files.removeTree(freshPath)
+        try files.syncDirectory(path)
         try files.syncDirectory(parent)
     }
 
@@ -43,11 +53,14 @@ struct AsideFolder {
             try files.syncDirectory(path)
         }
         try files.syncDirectory(parent)
+        try files.createDirectory(freshPath)
+        try files.syncDirectory(path)
     }
 
     /// Puts the earlier files in place of the new copy, and keeps the mark; returns whether there are any.
     func restore() throws(FileError) -> Bool {
         guard try files.status(of: keptPath) != nil else { return false }
+        try make()
         try files.removeTree(logPath)
         try files.rename(keptPath, to: logPath)
         try files.syncDirectory(parent)
@@ -63,6 +76,8 @@ struct AsideFolder {
 
     func remove() throws(FileError) {
         guard try exists else { return }
+        // This takes long, and the copy has to stay fresh meanwhile.
+        try files.removeTree(keptPath)
         try files.removeTree(path)
         try files.syncDirectory(parent)
     }

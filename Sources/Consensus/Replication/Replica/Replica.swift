@@ -188,7 +188,9 @@ public final class Replica {
                 first: $0.first, last: $0.last, termsAreKnown: $0.termsAreKnown)
         }
         start.mayHaveLostEntries = settings.mayHaveLostEntries
-        start.isRebuilding = settings.isRebuilding
+        start.isRebuilding =
+            settings.isRebuilding
+            && !(settings.isFreshCopy && record?.provesRebuild(of: log) == true)
         start.formerMembers = settings.formerMembers
         return start
     }

@@ -80,6 +80,8 @@ public struct ReplicaSettings: Sendable {
     public var mayHaveLostEntries = false
     /// Whether the log is a new copy, which replaces one that was lost or damaged.
     package var isRebuilding = false
+    /// Whether that copy began empty and has lost nothing since.
+    package var isFreshCopy = false
     /// The members that the earlier copy knew, if any.
     package var formerMembers: [ReplicaID] = []
     package var limits = HistoryLimits()

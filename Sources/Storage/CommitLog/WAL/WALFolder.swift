@@ -29,7 +29,7 @@ package struct WALFolder: Sendable {
     private var parent: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
 
     func path(ofFile number: Int) -> String { "\(path)/\(number)" }
-    func parkedPath(of folder: String) -> String { "\(path)/\(folder)\(Self.parkedSuffix)" }
+    package func parkedPath(of folder: String) -> String { "\(path)/\(folder)\(Self.parkedSuffix)" }
 
     package var exists: Bool {
         get throws(FileError) { try fileSystem.status(of: path) != nil }

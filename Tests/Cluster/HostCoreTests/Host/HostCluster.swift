@@ -16,6 +16,8 @@ final class HostCluster {
     static let group = GroupID(topic: TopicID(high: 1, low: 1), partition: 0)
 
     private var hosts: [ReplicaHost] = []
+    /// The directory and the replica of each server.
+    private(set) var stores: [(directory: DataDirectory, spec: ReplicaSpec)] = []
     private var now: Int64 = 0
     private var messages: [NodeMessage] = []
     /// The reports of each server so far.
@@ -59,6 +61,7 @@ final class HostCluster {
                 try spec.open(in: directory, record: nil, now: time.wall, seed: UInt64(server)),
                 spec)
             hosts.append(host)
+            stores.append((directory, spec))
         }
         run(seconds: 2)
         #expect(leaders == [voters[0]])

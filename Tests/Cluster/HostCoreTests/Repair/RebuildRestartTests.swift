@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Disk
+import HostCore
+import RaftCore
+import Records
+import Testing
+
+@testable import Replication
+
+@Suite("A replica that restarts with the mark of a rebuild")
+struct RebuildRestartTests {
+    /// Reopens a follower that has caught up, with a changed journal record.
+    private func votes(
+        after event: (ReplicaSpec, DataDirectory) throws -> Void = { _, _ in },
+        journal change: (inout HardStateRecord) -> Void
+    ) throws -> Bool {
+        let cluster = try HostCluster()
+        var record = cluster[3].node.record(of: cluster.replica(3))
+        change(&record)
+        let (directory, spec) = cluster.stores[2]
+        try spec.prepareReopening(in: directory, settingAside: true)
+        // The old files stand in for the copy.
+        let path = spec.path(in: directory)
+        try directory.fileSystem.rename(path + ".damaged/log", to: path)
+        try event(spec, directory)
+        let replica = try spec.open(in: directory, record: record, now: .none, seed: 1)
+        #expect(replica.isReplacement)
+        #expect((replica.raft.term > record.state.term) == replica.raft.hasLostEntries)
+        return !replica.raft.hasLostEntries
+    }
+
+    @Test("votes if it has an entry of its term, or has voted")
+    func caughtUp() throws {
+        #expect(try votes { $0.state = HardState(term: Term(1), vote: nil) })
+        #expect(try votes { $0.state = HardState(term: Term(2), vote: HostCluster.id(2)) })
+    }
+
+    @Test("abstains with only older entries, with fewer than the journal records, or with none")
+    func incomplete() throws {
+        #expect(try !votes { $0.state = HardState(term: Term(2), vote: nil) })
+        #expect(try !votes { $0.commit = LogIndex(100) })
+        #expect(try !votes { $0.durable.index = LogIndex(100) })
+        #expect(
+            try !votes {
+                try $0.prepareReopening(in: $1, settingAside: true)
+            } journal: {
+                ($0.commit, $0.durable) = (.zero, .none)
+                $0.state = HardState(term: Term(1), vote: HostCluster.id(1))
+            })
+    }
+
+    @Test("abstains after another loss, even if the next term was not saved")
+    func lostAgain() throws {
+        #expect(try !votes(after: { try $0.markIncomplete(in: $1) }, journal: { _ in }))
+        func loseParkedRecords(_ spec: ReplicaSpec, _ directory: DataDirectory) throws {
+            let parked = directory.wal.parkedPath(of: try #require(spec.folder).name)
+            try directory.fileSystem.createDirectory(directory.wal.path)
+            try directory.fileSystem.open(parked, .create).write([1, 2, 3], at: 0)
+            _ = try spec.open(in: directory, record: nil, now: .none, seed: 1)
+        }
+        #expect(try !votes(after: loseParkedRecords, journal: { _ in }))
+    }
+}
