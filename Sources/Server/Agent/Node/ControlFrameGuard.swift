@@ -146,7 +146,9 @@ final class ControlFrameGuard: ChannelDuplexHandler {
         return (position - input.readerIndex, nil)
     }
 
-    /// Recognizes the frames of a refused call. Its headers pass, since they change HPACK's state.
+    /// Recognizes the frames of a refused call.
+    ///
+    /// Its headers pass, since they change HPACK's state.
     private func late(_ header: FrameHeader) -> ControlFrame? {
         guard hasSentGoAway, Int(header.stream) > Int(lastCall),
             header.isData || header.isWindowUpdate, header.length <= Self.payloadSizeMax
