@@ -125,6 +125,25 @@ extension SimulatedFileSystem {
         return copy
     }
 
+    /// Removes a file, or a directory with its content, durably and whatever faults are planned.
+    package func erase(_ path: String) {
+        for name in state.withLock({ $0.find(path)?.names.keys.sorted() }) ?? [] {
+            erase(path + "/" + name)
+        }
+        state.withLock { $0.abandon(path) }
+    }
+
+    /// Gives a file or a directory the content that it has on another disk, durably.
+    ///
+    /// A file that exists is overwritten in place. Does nothing if the parent directory is missing.
+    package func restore(_ path: String, from other: SimulatedFileSystem) {
+        let bytes = other.contents(path)
+        if let bytes, mutate(path, { $0 = bytes }) { return }
+        erase(path)
+        state.withLock { $0.adopt(path, bytes) }
+        if bytes == nil { other.copyTree(path, to: self) }
+    }
+
     private func copyTree(_ path: String, to other: SimulatedFileSystem) {
         let names: [String] = state.withLock { $0.find(path)?.names.keys.sorted() ?? [] }
         for name in names {
@@ -137,6 +156,14 @@ extension SimulatedFileSystem {
 }
 
 extension DiskState {
+    /// Removes the name of a file or of an empty directory, durably.
+    fileprivate mutating func abandon(_ path: String) {
+        // Without the parent directory the name is gone already.
+        guard let (directory, name) = try? parent(.open, path) else { return }
+        apply([(NameChange.Step(directory: directory.id, name: name), nil)])
+        syncNames(of: directory)
+    }
+
     /// Adds a directory, or a file with content, as durable.
     mutating func adopt(_ path: String, _ bytes: [UInt8]?) {
         // The caller adds parents first, so the parent directory exists.
