@@ -156,8 +156,11 @@ package final class ReplicaCleaner {
     private func look() {
         nextLook = now + settings.interval
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
+        let condemned = repairs.condemned
         for replica in compacted {
             node.tendCleaning(of: replica, allReplicasAreMembers: steward.confirmSettled(replica))
+            // A pass would take stores for current that may be older copies.
+            if replica.log.mayHaveOlderStores, condemned.contains(replica.group) { continue }
             let failed = failures[replica.group]?.time
             guard failed.map({ now - $0 >= Self.failurePause * settings.interval }) ?? true,
                 let need = replica.log.cleaningNeed(now: node.now.wall)

@@ -79,6 +79,10 @@ package final class ReplicaRepairs {
             let damage = replica.log.recovery.damages.first
             condemn(replica.group, because: damage?.description ?? "entries are lost")
             stop([replica.group])
+        } else if replica.log.mayHaveOlderStores,
+            replica.raft.configuration.voters.count(where: { $0 != replica.id }) >= 2
+        {
+            condemn(replica.group, because: "\(replica.log.directory)/cleaned is lost or outdated")
         } else if replica.log.hasDamagedEntries {
             cases[replica.group, default: Case()].damagedSince = now
         }

@@ -14,11 +14,11 @@ public import Records
 ///   0   4  magic "CWHS"                     56   8  term
 ///   4   1  version = 1                      64   8  vote: node
 ///   5   1  flags: 0 voted, 1 forgotten,     72   8  vote: life
-///          2 head of the file               80   8  commit hint
+///          2 head of the file, 3 cleaned    80   8  commit hint
 ///   6   2  zero                             88   8  durable index
 ///   8   4  partition                        96   8  durable end offset
 ///  12   4  zero                            104   8  durable log start offset
-///  16   8  group: high                     112   8  zero
+///  16   8  group: high                     112   8  horizon
 ///  24   8  group: low                      120   4  CRC32C of 0..<120
 ///  32   8  number of the record in its file 124  3  zero
 ///  40   8  number of records known to be   127   1  0xc5
@@ -52,6 +52,8 @@ public struct HardStateRecord: Sendable, Equatable {
     /// The committed and synced extent of the log at the time of writing; a log that ends earlier
     /// has lost records.
     public var durable: DurableExtent
+    /// The part of the log that may lack tombstones.
+    package var purge = PurgeExtent.none
     /// Whether the group was removed from this store, so that its earlier records are obsolete.
     public var isForgotten: Bool
     /// Whether this is the file's head, which only states the number of synced records.
@@ -83,6 +85,7 @@ public struct HardStateRecord: Sendable, Equatable {
 
     private var flags: UInt8 {
         (state.vote == nil ? 0 : 1) | (isForgotten ? 2 : 0) | (isHead ? 4 : 0)
+            | (purge.isCleaned ? 8 : 0)
     }
 
     /// Appends the encoded record, with its number in the file.
@@ -106,8 +109,7 @@ public struct HardStateRecord: Sendable, Equatable {
         bytes.appendBigEndian(durable.index.rawValue)
         bytes.appendBigEndian(durable.end.rawValue)
         bytes.appendBigEndian(durable.start.rawValue)
-        bytes.append(
-            contentsOf: repeatElement(0, count: start + Self.checksumPlace - bytes.count))
+        bytes.appendBigEndian(purge.horizon.rawValue)
         let checksum = unsafe bytes.withUnsafeBytes {
             unsafe CRC32C.checksum(UnsafeRawBufferPointer(rebasing: $0[start...]))
         }
@@ -162,6 +164,8 @@ public struct HardStateRecord: Sendable, Equatable {
                 end: Offset(raw.bigEndian(at: 96, as: Int64.self))),
             isForgotten: flags & 2 != 0)
         isHead = flags & 4 != 0
+        purge = unsafe PurgeExtent(
+            horizon: Offset(raw.bigEndian(at: 112, as: Int64.self)), isCleaned: flags & 8 != 0)
         expectsWAL = unsafe raw[4] == Self.walVersionValue
     }
 }

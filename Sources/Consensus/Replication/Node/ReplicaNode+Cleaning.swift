@@ -33,6 +33,11 @@ extension ReplicaNode {
     package func advance(
         _ pass: CleaningPass, of replica: Replica
     ) throws(LogError) -> Log.CleaningProgress {
+        // After a crash the replica has to tell its followers how far it may have purged.
+        guard hasRecorded(horizon: pass.pendingPurge, of: replica) else {
+            noteProgress(of: replica)
+            return .waiting
+        }
         defer { if replica.log.failure != nil { call(replica) { $0.tellFailure(into: &$1) } } }
         let progress = try replica.log.advance(pass)
         if case .swapped(let index) = progress {
@@ -42,6 +47,7 @@ extension ReplicaNode {
             }
         }
         if progress != .continuing, progress != .waiting { noteChanged(replica) }
+        if progress == .finished { noteProgress(of: replica) }
         return progress
     }
 }

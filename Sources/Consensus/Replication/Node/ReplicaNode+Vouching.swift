@@ -29,7 +29,10 @@ extension ReplicaNode {
         var records: [(HardStateRecord, Replica)] = []
         for replica in ahead {
             let record = record(of: replica)
-            if record.durable != replica.vouched { records.append((record, replica)) }
+            guard record.durable != replica.vouched || record.purge != replica.vouchedPurge else {
+                continue
+            }
+            records.append((record, replica))
         }
         do throws(FileError) {
             try commons.journal.with { journal throws(FileError) in
@@ -39,7 +42,9 @@ extension ReplicaNode {
             if let failure = commons.journal.with({ $0.failure }) { failAll(failure) }
             return
         }
-        for (record, replica) in records { replica.vouched = record.durable }
+        for (record, replica) in records {
+            (replica.vouched, replica.vouchedPurge) = (record.durable, record.purge)
+        }
         for replica in ahead { replica.isAhead = false }
         ahead.removeAll(keepingCapacity: true)
         if !records.isEmpty { scheduler.markDirty(.journal) }
@@ -58,6 +63,13 @@ extension ReplicaNode {
         return !journalIsFull
     }
 
+    /// Whether the journal durably has a replica's horizon at an offset or above.
+    func hasRecorded(horizon: Offset, of replica: Replica) -> Bool {
+        guard horizon > .zero, settings.vouchMilliseconds != nil else { return true }
+        return replica.vouchedPurge.horizon >= horizon
+            && commons.journal.with { $0.syncedCount >= $0.count }
+    }
+
     /// Notes that a log may be durable beyond the extent in the journal.
     func noteProgress(of replica: Replica) {
         guard !replica.isAhead else { return }
@@ -67,9 +79,11 @@ extension ReplicaNode {
 
     /// Returns the journal record of a replica's current state.
     func record(of replica: Replica) -> HardStateRecord {
-        HardStateRecord(
+        var record = HardStateRecord(
             group: replica.group, life: replica.id.life, state: replica.raft.hardState,
             commit: max(replica.commitFloor, min(replica.raft.commit, replica.raft.durableIndex)),
             durable: replica.vouched.joined(with: replica.log.durable))
+        record.purge = replica.log.purgeExtent
+        return record
     }
 }

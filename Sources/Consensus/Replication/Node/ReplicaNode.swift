@@ -393,6 +393,9 @@ public final class ReplicaNode {
             record.state = state
             ask(record, of: replica, version: version)
         case .wrote: noteWritten(replica)
+        case .horizonRose:
+            noteProgress(of: replica)
+            nextVouch = now.milliseconds
         case .event(let event):
             note(event, of: replica)
             outputs.append(.event(replica, event))

@@ -100,7 +100,13 @@ extension Replica {
                     reason: "continues at offset \(log.nextOffset), but the leader's log at "
                         + "\(first.baseOffset): the logs have diverged")
             }
+            guard try mayTake(entries) else {
+                // The leader sends them again.
+                return followUps.insert(.entriesRefused(last: log.lastIndex), at: 0)
+            }
+            let end = log.nextOffset
             try log.append(replicated: entries[...], now: now)
+            if log.nextOffset > end { noteCopiedRecords(into: &outputs) }
             if request.skippedOfMessage == nil {
                 for (number, entry) in entries.enumerated() {
                     cache.add(entry, at: request.first.advanced(by: number))
@@ -164,6 +170,7 @@ extension Replica {
             try log.reset(
                 after: snapshot.lastIndex, term: snapshot.lastTerm, offset: offset,
                 configuration: snapshot.configuration.encoded, now: now)
+            purgeGuard = PurgeGuard(hasRecords: false)
             followUps.append(.snapshotInstalled(snapshot))
         } catch {
             if case .diskFull = error {
@@ -280,6 +287,7 @@ extension Replica {
         let read =
             (try? log.entryReader().read(
                 from: first, through: first.advanced(by: infos.count - 1), bytesMax: .max)) ?? []
+        announceHorizon(for: read, to: follower, into: &outputs)
         guard read.count < infos.count else { return read }
         noteUnreadable(first.advanced(by: read.count), into: &outputs)
         return nil
@@ -319,6 +327,7 @@ extension Replica {
                 message: Message(from: id, to: request.to, term: request.term, body: body),
                 entries: Array(entries.prefix(infos.count)))
             message.isCopy = request.isCopy
+            announceHorizon(for: message.entries, to: request.to, into: &outputs)
             if completeTerms(of: &message.message, into: &outputs) {
                 outputs.append(.send(message))
             } else {

@@ -65,6 +65,7 @@ public final class Replica {
 
     /// The clean offsets that the other members have told a leader, and the term in which they did.
     var cleanOffsets: (term: Term, members: [ReplicaID: Offset]) = (.zero, [:])
+    var purgeGuard: PurgeGuard
     var cache: EntryCache
     /// The size by which the log may exceed its retention for a live follower, in bytes.
     let lagBytesMax: UInt64
@@ -84,6 +85,8 @@ public final class Replica {
     var failureIsTold = false
     /// The extent of the log that the journal records as durable.
     var vouched: DurableExtent
+    /// The part of the log that may lack tombstones, as the journal records it.
+    var vouchedPurge: PurgeExtent
     /// Whether the log was opened in place of one with entries that it may lack.
     package let isReplacement: Bool
     /// The commit index that the journal keeps for a log that is being rebuilt.
@@ -113,6 +116,7 @@ public final class Replica {
         cache = EntryCache(bytesMax: settings.cacheBytesMax)
         lagBytesMax = settings.lagBytesMax
         vouched = record?.durable ?? .none
+        vouchedPurge = record?.purge ?? .none
         isReplacement = settings.isRebuilding || settings.mayHaveLostEntries
         // The journal describes the earlier copy, until the new one has more.
         commitFloor = settings.isRebuilding ? record?.commit ?? .zero : .zero
@@ -120,6 +124,8 @@ public final class Replica {
         log = try Log(
             directory: directory, group: logGroup, on: fileSystem, settings: settings.log, now: now,
             seed: seed, committedHint: known?.commit ?? .zero, vouched: known?.durable ?? .none)
+        log.resumeCleaning(from: vouchedPurge)
+        purgeGuard = PurgeGuard(hasRecords: log.nextOffset > log.startOffset)
         var start = try Self.start(of: log, settings, record)
         if start.isOnlyVoter(settings.id), !log.isReadOnly, log.damagedEntries.isEmpty {
             // Recovery has synced the whole log, and no other replica can have another entry.
@@ -219,6 +225,16 @@ public final class Replica {
 
     /// Whether this is the only voter, which can become leader immediately.
     public var isAlone: Bool { ask { $0.isAlone } }
+
+    /// Checks the invariants of the log and the core, and that both describe the same entries.
+    package func checkInvariants() {
+        guard !raft.hasFailed, log.failure == nil, !log.isReadOnly else { return }
+        log.checkInvariants()
+        raft.checkInvariants()
+        precondition(
+            raft.lastIndex == log.lastIndex,
+            "the core ends at entry \(raft.lastIndex), and the log at \(log.lastIndex)")
+    }
 
     // MARK: Inputs
 

@@ -16,6 +16,8 @@ enum ReplicaOutput {
     ///
     /// Not reported for ``Replica/append(_:bytes:into:)``, whose caller knows.
     case wrote
+    /// Record the log's horizon in the journal.
+    case horizonRose
     case event(ReplicaEvent)
 }
 

@@ -2,7 +2,7 @@
 
 internal import Bytes
 internal import Disk
-internal import Records
+package import Records
 
 /// The resources of a ``CleaningPass``, in bytes.
 package struct CleaningLimits: Sendable, Equatable {
@@ -74,6 +74,8 @@ package final class CleaningPass: @unchecked Sendable {
     private var aborted = AbortedRanges.Lookup()
     private var filter: BatchFilter?
     private var writer: CleanedStoreWriter?
+    /// The store that each run leaves, including the present one.
+    private var stores: [StoreVersion] = []
 
     /// The bytes that the pass has read and written.
     package private(set) var (readBytes, writtenBytes) = (0, 0)
@@ -82,6 +84,11 @@ package final class CleaningPass: @unchecked Sendable {
         self.plan = plan
         self.limits = limits
         random = SplitMix64(seed: seed)
+    }
+
+    /// The offset below which the store that waits for its swap may lack tombstones; 0 if none waits.
+    package var pendingPurge: Offset {
+        if case .swapping = phase { plan.purgeOffset } else { .zero }
     }
 
     /// Does the next part of the work; blocks.
@@ -108,7 +115,7 @@ package final class CleaningPass: @unchecked Sendable {
     /// Works in the present phase; returns false if the log's owner has to go on.
     private func work(until limit: Int) throws(LogError) -> Bool {
         switch phase {
-        case .starting: start()
+        case .starting: try onDisk(start)
         case .mapping: try map(until: limit)
         case .choosing: try onDisk(choose)
         case .checking: try check(until: limit)
@@ -134,7 +141,9 @@ package final class CleaningPass: @unchecked Sendable {
 
     // MARK: Mapping
 
-    private func start() {
+    private func start() throws(FileError) {
+        // A killed process may have left the name of an earlier cleaned store in the page cache only.
+        try plan.fileSystem.syncDirectory(plan.directory)
         let dirty = plan.dirty
         aborted = plan.aborted.lookup(from: .zero, to: dirty.upperBound)
         offsets = OffsetMap(
@@ -174,6 +183,8 @@ package final class CleaningPass: @unchecked Sendable {
         let rest = plan.inputs[run.upperBound...].prefix { $0.segment.baseOffset < end }
         guard let first = rest.first else { return try finish(at: end) }
         run = rest.startIndex..<(rest.startIndex + Self.mergeCount(of: rest, plan.settings))
+        stores.append(
+            StoreVersion(baseOffset: first.segment.baseOffset, salt: first.segment.header.salt))
         if run.count == 1, first.segment.isCleaned {
             (source, phase) = (FrameSource(plan.inputs[run]), .checking)
         } else {
@@ -218,8 +229,9 @@ package final class CleaningPass: @unchecked Sendable {
     }
 
     private func beginWriting() throws(FileError) {
+        stores[stores.count - 1].advance(random: random.next())
         writer = try CleanedStoreWriter(
-            replacing: plan.inputs[run.lowerBound].segment, salt: random.next(),
+            replacing: plan.inputs[run.lowerBound].segment, salt: stores[stores.count - 1].salt,
             indexInterval: plan.settings.indexInterval)
         (source, phase) = (FrameSource(plan.inputs[run]), .writing)
     }
@@ -258,6 +270,7 @@ package final class CleaningPass: @unchecked Sendable {
         var state = plan.state
         if !plan.inputs.isEmpty {
             (state.cleanOffset, state.firstTombstone) = (end, filter?.firstTombstone)
+            state.stores = stores
         }
         // The owner may still hold this pass when the next one allocates its table.
         filter = nil

@@ -7,26 +7,31 @@ internal import Records
 /// The progress of a log's compaction: the content of the file `cleaned`.
 ///
 /// ```
-///  at size field                                  then for each horizon
-///   0   4  magic "CWCL"                           8  offset
-///   4   4  version = 1                            8  age (ms)
-///   8   8  group hash
-///  16   8  clean offset                           at the end
-///  24   8  first tombstone, or -1                 4  CRC32C of all before
+///  at size field                                  then for each store
+///   0   4  magic "CWCL"                           8  base offset
+///   4   4  version = 2                            8  salt
+///   8   8  group hash                             then for each horizon
+///  16   8  clean offset                           8  offset
+///  24   8  first tombstone, or -1                 8  age (ms)
+///  32   4  number of stores                       at the end: 4, CRC32C of all before
 /// ```
 ///
-/// Invariant: the stores that the clean offset speaks of are durable before the file is. Its loss only
-/// repeats work and delays purging.
+/// Version 1 has neither stores nor their number.
+///
+/// Invariant: the stores that the clean offset speaks of are durable before the file is.
 struct CleaningState: Sendable, Equatable {
     static let (name, newName) = ("cleaned", "cleaned.new")
-    private static let (magic, version): (UInt32, UInt32) = (0x4357_434c, 1)
-    private static let sizeMax = 36 + 16 * Horizons.countMax
+    private static let (magic, version): (UInt32, UInt32) = (0x4357_434c, 2)
+    /// The size with a million stores; a larger file is ignored.
+    private static let sizeMax: UInt64 = 16 << 20
 
     /// No two records below this offset have the same key.
     var cleanOffset = Offset.zero
     /// The offset of the first tombstone below it, if any.
     var firstTombstone: Offset?
     var horizons = Horizons()
+    /// The stores that the last pass has left, ascending.
+    var stores: [StoreVersion] = []
 
     // Not stored.
 
@@ -40,6 +45,19 @@ struct CleaningState: Sendable, Equatable {
     var horizonWait: Int64 = 0
     /// The last time passed to ``Log/ageHorizons(at:)``.
     var lastAgeing: Int64?
+    /// Whether the file was lost or is an older copy, although tombstones may have been purged.
+    var isOutdated = false
+
+    /// The version that the last pass has left of a store.
+    func version(at baseOffset: Offset) -> StoreVersion? {
+        let place = stores.partitionPoint { $0.baseOffset < baseOffset }
+        return stores.dropFirst(place).first.flatMap { $0.baseOffset == baseOffset ? $0 : nil }
+    }
+
+    /// Whether this is the state of a log with a first cleaned store, and not that of another copy.
+    func belongs(to first: StoreHeader) -> Bool {
+        stores.isEmpty || version(at: first.baseOffset)?.leads(to: first) == true
+    }
 
     /// Replaces the file, durably.
     func write(in directory: String, group: UInt64, on fileSystem: any FileSystem) throws(FileError)
@@ -49,8 +67,6 @@ struct CleaningState: Sendable, Equatable {
         let file = try fileSystem.open(path, .create)
         try file.write(encoded(group: group), at: 0)
         try file.sync()
-        // A killed process may have left the name of a cleaned store in the page cache only.
-        try fileSystem.syncDirectory(directory)
         try fileSystem.rename(path, to: directory + "/" + Self.name)
         try fileSystem.syncDirectory(directory)
     }
@@ -62,6 +78,11 @@ struct CleaningState: Sendable, Equatable {
         bytes.appendBigEndian(group)
         bytes.appendBigEndian(cleanOffset.rawValue)
         bytes.appendBigEndian(firstTombstone?.rawValue ?? -1)
+        bytes.appendBigEndian(UInt32(stores.count))
+        for store in stores {
+            bytes.appendBigEndian(store.baseOffset.rawValue)
+            bytes.appendBigEndian(store.salt)
+        }
         for horizon in horizons.all {
             bytes.appendBigEndian(horizon.offset.rawValue)
             bytes.appendBigEndian(horizon.age)
@@ -75,8 +96,10 @@ struct CleaningState: Sendable, Equatable {
         in directory: String, group: UInt64, on fileSystem: any FileSystem
     ) throws(FileError) -> CleaningState? {
         let path = directory + "/" + name
-        guard try fileSystem.status(of: path)?.kind == .file else { return nil }
-        let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: sizeMax)
+        guard let status = try fileSystem.status(of: path), status.kind == .file,
+            status.size <= sizeMax
+        else { return nil }
+        let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: Int(status.size))
         // The caller starts over.
         return try? decode(bytes, group: group)
     }
@@ -85,12 +108,19 @@ struct CleaningState: Sendable, Equatable {
         _ bytes: [UInt8], group: UInt64
     ) throws(ByteReader.Malformed) -> CleaningState {
         var (reader, sum) = (ByteReader(bytes.dropLast(4)), ByteReader(bytes.suffix(4)))
-        guard try sum.integer() == bytes.dropLast(4).checksum, try reader.integer() == magic,
-            try reader.integer() == version, try reader.integer() == group
+        guard try sum.integer() == bytes.dropLast(4).checksum, try reader.integer() == magic
         else { throw ByteReader.Malformed() }
+        let stated = try reader.integer(UInt32.self)
+        guard (1...version).contains(stated), try reader.integer() == group else {
+            throw ByteReader.Malformed()
+        }
         var state = CleaningState(cleanOffset: Offset(try reader.integer(Int64.self)))
         let tombstone = Offset(try reader.integer(Int64.self))
         if tombstone >= .zero { state.firstTombstone = tombstone }
+        for _ in try 0..<(stated == 1 ? 0 : reader.integer(UInt32.self)) {
+            let base = Offset(try reader.integer(Int64.self))
+            state.stores.append(StoreVersion(baseOffset: base, salt: try reader.integer()))
+        }
         while !reader.isAtEnd {
             let offset = Offset(try reader.integer(Int64.self))
             state.horizons.note(offset, age: max(0, try reader.integer()))

@@ -43,7 +43,27 @@ extension Log {
     package var cleanOffset: Offset { max(cleaning.cleanOffset, startOffset) }
 
     /// The highest offset up to which every replica is known to have cleaned.
+    ///
+    /// The log has no superseded record below it, and lacks no tombstone from there on.
     package var horizon: Offset { cleaning.horizons.latest }
+
+    /// The extent for the owner to record.
+    package var purgeExtent: PurgeExtent {
+        PurgeExtent(
+            horizon: horizon,
+            isCleaned: horizon > .zero && (cleanOffset >= horizon || cleaning.isOutdated))
+    }
+
+    /// Whether a store may be an older copy with deleted values: the list of the right ones is lost.
+    package var mayHaveOlderStores: Bool { cleaning.isOutdated }
+
+    /// Takes the extent that the owner has recorded before the log was opened.
+    package func resumeCleaning(from recorded: PurgeExtent) {
+        noteCleaning(horizon: recorded.horizon, highest: .zero)
+        cleaning.isOutdated =
+            recorded.isCleaned
+            && min(recorded.horizon, nextOffset) > max(cleanOffset, logStartOffset)
+    }
 
     /// Whether tombstones are kept because some replica has not cleaned past them.
     package var awaitsHorizon: Bool { cleaning.firstTombstone != nil && horizon < cleanOffset }
@@ -57,7 +77,7 @@ extension Log {
     /// Notes how far all replicas have cleaned, and how far any has.
     package func noteCleaning(horizon: Offset, highest: Offset) {
         // If this replica became the only survivor, later offsets would get other records.
-        let horizon = min(horizon, highWatermark)
+        let horizon = min(horizon, nextOffset)
         if horizon > self.horizon { cleaning.horizonWait = 0 }
         cleaning.horizons.note(horizon)
         cleaning.target = max(cleaning.target, highest)
@@ -76,11 +96,13 @@ extension Log {
     }
 
     func loadCleaningState() throws(LogError) {
-        guard let end = closed.last(where: \.isCleaned)?.header.cleaned?.nextOffset else { return }
+        guard let first = closed.first(where: \.isCleaned)?.header,
+            let end = closed.last(where: \.isCleaned)?.header.cleaned?.nextOffset
+        else { return }
         let found = try onDisk { () throws(FileError) in
             try CleaningState.read(in: directory, group: group, on: fileSystem)
         }
-        if let found, found.cleanOffset <= end { cleaning = found }
+        if let found, found.cleanOffset <= end, found.belongs(to: first) { cleaning = found }
     }
 
     // MARK: Planning
@@ -203,6 +225,7 @@ extension Log {
             guard state.cleanOffset <= highWatermark else { return .obsolete }
             cleaning.cleanOffset = state.cleanOffset
             (cleaning.firstTombstone, cleaning.unsavedAge) = (state.firstTombstone, 0)
+            (cleaning.stores, cleaning.isOutdated) = (state.stores, false)
             return .finished
         case .swapping(let writer):
             // A truncation would bring batches back into the producers' windows.

@@ -31,6 +31,8 @@ final class NodeHarness {
     private(set) var readCount = 0
     /// Nodes whose messages are lost in both directions.
     var cut: Set<UInt64> = []
+    /// Selects further messages that are lost.
+    var drops: (PeerMessage) -> Bool = { _ in false }
     private(set) var events: [[ReplicaEvent]]
     /// The outcomes of each node's appends, in order.
     private(set) var outcomes: [[Bool]]
@@ -157,8 +159,9 @@ final class NodeHarness {
         for _ in 0..<1000 {
             let messages = network
             network = []
-            for message in messages
+            for var message in messages
             where !cut.contains(message.from) && !cut.contains(message.to) {
+                message.messages.removeAll(where: drops)
                 turn(Int(message.to) - 1) { $0.receive(message) }
             }
             let syncing = synced ?? Array(ids.indices)

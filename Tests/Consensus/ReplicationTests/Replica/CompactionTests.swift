@@ -42,6 +42,88 @@ struct CompactionTests {
         for number in 0..<3 { #expect(try harness.texts(number) == ["other=2"]) }
     }
 
+    /// A group that has purged the tombstone of a value, which its third disk had at an earlier time.
+    private func makePurgedGroup(_ count: Int = 3) throws -> (NodeHarness, SimulatedFileSystem) {
+        let harness = try makeGroup(count, voters: 3)
+        harness.write(["key=1", "other=1"])
+        let image = harness.disks[2].copy(seed: 1)
+        harness.write(["key=", "other=2", "last=1"])
+        try harness.compact(0)
+        for _ in 0..<6 { try harness.followCleaning() }
+        for number in 0..<3 { try #require(try harness.texts(number) == ["other=2", "last=1"]) }
+        return (harness, image)
+    }
+
+    @Test(
+        "stop a replica whose log ends below the horizon, also if the others have restarted",
+        arguments: [true, false])
+    func rolledBack(othersRestart: Bool) throws {
+        let (harness, image) = try makePurgedGroup()
+        harness.crash(2)
+        harness.disks[2] = image
+        for number in 0..<2 where othersRestart {
+            harness.crash(number)
+            // The journal has the horizon too.
+            harness.disks[number].erase("/store/log/cleaned")
+            try harness.start(number)
+        }
+        try harness.start(2)
+        harness.run(ticks: 100)
+        #expect(harness.replica(2)?.raft.hasFailed == true)
+        #expect(harness.replica(2)?.log.nextOffset == Offset(2))
+    }
+
+    @Test("let a follower wait for the horizon while the leader's question is lost")
+    func lostQuestion() throws {
+        let (harness, image) = try makePurgedGroup()
+        harness.crash(2)
+        harness.disks[2] = image
+        try harness.start(2)
+        harness.drops = { if case .cleaning = $0.message.body { true } else { false } }
+        harness.run(ticks: 100)
+        #expect(harness.replica(2)?.raft.hasFailed == false)
+        #expect(harness.replica(2)?.log.nextOffset == Offset(2))
+    }
+
+    @Test("let a new replica copy a purged log and keep its horizon, as far as it has come")
+    func newCopy() throws {
+        for restarts in [false, true] {
+            let (harness, _) = try makePurgedGroup(4)
+            harness.replica(0)?.raft.settings.messageEntriesMax = 1
+            harness.drops = {
+                restarts && $0.message.to == harness.ids[3]
+                    && $0.entries.contains { $0.baseOffset >= Offset(4) }
+            }
+            let voters = Array(harness.ids.prefix(3))
+            harness.perform(.changeMembers(voters: voters, learners: [harness.ids[3]]), at: 0)
+            harness.run(ticks: 30)
+            harness.crash(3)
+            harness.drops = { _ in false }
+            try harness.start(3)
+            let copy = try #require(harness.replica(3))
+            #expect(copy.log.horizon == Offset(restarts ? 4 : 5))
+            // The rest has no cleaned entry, so it hides no purge.
+            harness.run(ticks: 30)
+            #expect(try harness.texts(3) == ["other=2", "last=1"])
+        }
+    }
+
+    @Test("purge only once the journal has the horizon")
+    func horizonIsRecordedFirst() throws {
+        let harness = try makeGroup(1)
+        harness.write(["key=1", "key=", "other=1"])
+        try harness.compact(0)
+        harness.turn(0) { $0.tendCleaning(of: $0.sortedReplicas[0], allReplicasAreMembers: true) }
+        let (node, replica) = (try #require(harness.nodes[0]), try #require(harness.replica(0)))
+        let pass = try #require(
+            replica.log.beginCleaning(now: node.now.wall, limits: CleaningLimits(), seed: 1))
+        try pass.step()
+        #expect(try node.advance(pass, of: replica) == .waiting)
+        harness.settle()
+        #expect(try node.advance(pass, of: replica) != .waiting)
+        #expect(try harness.texts(0) == ["other=1"])
+    }
+
     @Test("exchange clean offsets without waking a quiet group")
     func quiet() throws {
         let harness = try makeGroup()
