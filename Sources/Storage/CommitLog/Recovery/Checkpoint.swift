@@ -54,6 +54,14 @@ struct Checkpoint: Sendable, Equatable {
             nextOffset: .zero, maxTimestamp: .none)
     }
 
+    /// Moves the recovery position to the beginning of a later segment, whose state is not known.
+    mutating func move(toSegment base: Offset, _ index: LogIndex) {
+        (segment, position) = (base, UInt64(StoreHeader.size))
+        (nextIndex, nextOffset) = (index, base)
+        (maxTimestamp, termHistoryChecksum) = (.none, nil)
+        (isClean, hasProducers) = (false, true)
+    }
+
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(Self.slotSize)

@@ -83,9 +83,7 @@ struct LogRecovery {
     var directory: String { survey.directory }
 
     mutating func run() throws(LogError) -> Result {
-        report.strayNames = survey.strayNames
-        report.damages = survey.damages
-        if case .checkpoint(let found) = survey.checkpoint { checkpoint = found }
+        try takeSurvey()
         if survey.stores.isEmpty, checkpoint == nil, survey.damages.isEmpty {
             guard vouched == .none else {
                 throw .damaged(
@@ -112,9 +110,7 @@ struct LogRecovery {
 
     /// Reads the whole log regardless of the checkpoint, and changes nothing.
     mutating func inspect() throws(LogError) -> RecoveryVerdict {
-        report.strayNames = survey.strayNames
-        report.damages = survey.damages
-        if case .checkpoint(let found) = survey.checkpoint { checkpoint = found }
+        try takeSurvey()
         report.checkpointWasLost = checkpoint == nil
         if let checkpoint, survey.stores.first?.header.baseOffset ?? .zero > checkpoint.segment {
             // As at a start, the verdict decides on the records before the first store.
@@ -133,6 +129,24 @@ struct LogRecovery {
         note(verdict.gaps)
         report.nextOffset = verdict.nextOffset
         return verdict
+    }
+
+    /// Takes the checkpoint and the stores that the survey has found, as far as they are current.
+    private mutating func takeSurvey() throws(LogError) {
+        if case .checkpoint(let found) = survey.checkpoint {
+            checkpoint = survey.moved(found, toStart: vouched.start)
+        }
+        try survey.rejectOlderStores(from: recordedStart ?? .zero)
+        report.strayNames = survey.strayNames
+        report.damages = survey.damages
+    }
+
+    /// The log start offset according to the checkpoint or the owner.
+    ///
+    /// The first store does not tell it, since earlier ones may be lost. Only a log that has neither an
+    /// owner's record nor other replicas has nothing else to go by, and gets `nil`.
+    private var recordedStart: Offset? {
+        checkpoint?.logStartOffset ?? (vouched != .none || settings.isMended ? vouched.start : nil)
     }
 
     /// The durable extent according to the checkpoint or the owner, whichever covers more.
@@ -261,6 +275,8 @@ struct LogRecovery {
                 expectedOffset = checkpoint.nextOffset
                 return
             }
+        } else {
+            startSegment = survey.firstStore(from: vouched.start) ?? 0
         }
         if startSegment < stores.count {
             expectedIndex = stores[startSegment].header.baseIndex
@@ -276,13 +292,9 @@ struct LogRecovery {
     /// Checks by names, headers and sizes that the unscanned segments are complete.
     private mutating func checkChain() throws(LogError) {
         let stores = survey.stores
-        if let first = stores.first?.header.baseOffset, let checkpoint {
-            let end = min(first, checkpoint.nextOffset)
-            if end > checkpoint.logStartOffset {
-                damage(
-                    checkpoint.logStartOffset..<end, directory, 0,
-                    "the first segments are missing")
-            }
+        if let first = stores.first?.header.baseOffset, let start = recordedStart {
+            let end = min(first, checkpoint?.nextOffset ?? first)
+            if end > start { damage(start..<end, directory, 0, "the first segments are missing") }
         }
         for (number, store) in stores.enumerated()
         where store.headerIsRebuilt && !isBelowStart(number) {
@@ -311,13 +323,14 @@ struct LogRecovery {
                     end: end, wasScanned: false))
         }
         let known = report.damages.map(\.offsets)
-        report.damages += survey.damageAfterCleaned.filter { !known.contains($0.offsets) }
+        report.damages += survey.damageAfterCleaned(from: recordedStart ?? .zero).filter {
+            !known.contains($0.offsets)
+        }
     }
 
     /// Whether all of a segment lies below the log start offset, so that it will be removed.
     private func isBelowStart(_ number: Int) -> Bool {
-        guard let checkpoint, number + 1 < survey.stores.count else { return false }
-        return survey.stores[number + 1].header.baseOffset <= checkpoint.logStartOffset
+        number < recordedStart.flatMap(survey.firstStore) ?? 0
     }
 
     /// Scans a segment whose size is not confirmed by its successor, and reports missing records.
@@ -551,7 +564,7 @@ extension LogRecovery {
             closed: closed, active: active, nextIndex: verdict.nextIndex,
             nextOffset: verdict.nextOffset,
             term: Term(max(checkpoint?.term ?? .zero, term).rawValue + 1),
-            logStartOffset: checkpoint?.logStartOffset ?? firstOffset(closed, active),
+            logStartOffset: recordedStart ?? firstOffset(closed, active),
             durableIndex: durable.index, durableOffset: durable.end,
             checkpointSequence: checkpoint?.sequence ?? 0, checkpoint: checkpoint,
             report: report, salts: salts, regions: regions ?? [], isUsable: !isDamaged)

@@ -11,23 +11,36 @@ extension LogSurvey {
             checkpoint.segment < end.nextOffset
         else { return checkpoint }
         var moved = checkpoint
-        (moved.segment, moved.position) = (end.nextOffset, UInt64(StoreHeader.size))
-        (moved.nextIndex, moved.nextOffset) = (end.nextIndex, end.nextOffset)
-        (moved.maxTimestamp, moved.termHistoryChecksum) = (.none, nil)
-        (moved.isClean, moved.hasProducers) = (false, true)
+        moved.move(toSegment: end.nextOffset, end.nextIndex)
         return moved
     }
 
+    /// Reports stores that compaction has replaced as damage, and leaves them out of the log.
+    ///
+    /// They may have values whose tombstones are purged from later stores.
+    mutating func rejectOlderStores(from start: Offset) throws(LogError) {
+        let state = try onDisk { [self] () throws(FileError) in
+            hasCleaningState
+                ? try CleaningState.read(in: directory, group: group, on: fileSystem) : nil
+        }
+        let lastCleaned = stores.lastIndex { $0.header.isCleaned } ?? 0
+        for place in stores.indices.dropFirst(firstStore(from: start) ?? 0).reversed() {
+            let store = stores[place]
+            let isOlder =
+                place < lastCleaned && !store.header.isCleaned
+                || state?.version(at: store.header.baseOffset)?.replaces(store.header) == true
+            guard isOlder, !store.headerIsRebuilt else { continue }
+            stores.remove(at: place)
+            damage(store.path, "the file is an older copy, which compaction has replaced")
+        }
+    }
+
     /// The loss of the store after the last cleaned one, which was durable before that was written.
-    var damageAfterCleaned: [Damage] {
+    func damageAfterCleaned(from start: Offset) -> [Damage] {
         guard let place = stores.lastIndex(where: { $0.header.cleaned != nil }),
             let end = stores[place].header.cleaned
         else { return [] }
         let next = stores.dropFirst(place + 1).first?.header.baseOffset
-        let start =
-            if case .checkpoint(let found) = checkpoint { found.logStartOffset } else {
-                Offset.zero
-            }
         // Retention removes stores in any order.
         guard next.map({ $0 != end.nextOffset && $0 > start }) ?? true else { return [] }
         return [

@@ -27,6 +27,7 @@ struct LogSurvey {
     /// Stores that a cleaned one has replaced, whose removal was interrupted.
     var superseded: [Offset] = []
     var checkpoint = Checkpoint.Content.none
+    let hasCleaningState: Bool
 
     private static let temporaryNames = [
         SegmentName.rewritten, SegmentName.newCheckpoint, SegmentName.cleaning,
@@ -41,6 +42,7 @@ struct LogSurvey {
         self.group = group
         self.fileSystem = fileSystem
         let names = try onDisk { () throws(FileError) in try fileSystem.list(directory) }
+        hasCleaningState = names.contains(CleaningState.name)
         var bases: [Offset] = []
         for name in names {
             if let base = SegmentName.base(of: name, suffix: SegmentName.storeSuffix) {
@@ -59,6 +61,26 @@ struct LogSurvey {
         findOrphans(names, bases: bases)
         orphans += names.filter(Self.temporaryNames.contains)
         if names.contains(SegmentName.checkpoint) { try readCheckpoint() }
+    }
+
+    /// The place of the store in which a log with this start offset begins; `nil` if it is missing.
+    func firstStore(from start: Offset) -> Int? {
+        stores.lastIndex { $0.header.baseOffset <= start }
+    }
+
+    /// A checkpoint with the log start offset that the owner has recorded, if that is later.
+    ///
+    /// The file is an older copy then, and its position may lie in a deleted segment.
+    func moved(_ checkpoint: Checkpoint, toStart start: Offset) -> Checkpoint {
+        guard start > checkpoint.logStartOffset else { return checkpoint }
+        var moved = checkpoint
+        (moved.logStartOffset, moved.isClean) = (start, false)
+        if let first = firstStore(from: start).map({ stores[$0].header }),
+            checkpoint.segment < first.baseOffset
+        {
+            moved.move(toSegment: first.baseOffset, first.baseIndex)
+        }
+        return moved
     }
 
     private mutating func findOrphans(_ names: [String], bases: [Offset]) {
@@ -141,7 +163,7 @@ extension LogSurvey {
         }
     }
 
-    private mutating func damage(_ path: String, _ reason: String) {
+    mutating func damage(_ path: String, _ reason: String) {
         damages.append(Damage(offsets: 0..<0, path: path, position: 0, reason: reason))
     }
 }

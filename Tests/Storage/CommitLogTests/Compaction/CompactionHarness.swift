@@ -35,11 +35,11 @@ final class CompactionHarness {
     }
 
     /// Opens the log again; like the only voter of a group, it commits all that it has.
-    func reopen(commits: Bool = true) throws {
+    func reopen(commits: Bool = true, vouched: DurableExtent = .none) throws {
         seed += 1
         log = try Log(
             directory: LogHarness.directory, group: LogHarness.group, on: disk, settings: settings,
-            now: now, seed: seed << 32)
+            now: now, seed: seed << 32, vouched: vouched)
         if commits { log.commit(upTo: log.lastIndex) }
         history.removeAll { $0.offset >= log.nextOffset }
     }
