@@ -63,9 +63,7 @@ public struct LogSnapshot: Sendable {
             throw .offsetOutOfRange(
                 offset, valid: logStartOffset.rawValue..<highWatermark.rawValue)
         }
-        if let damage = damages.first(where: { $0.offsets.contains(offset.rawValue) }) {
-            throw .damaged(damage)
-        }
+        try requireIntact(from: offset, to: offset.advanced(by: 1))
         var damagedIndex: Offset?
         var number = segmentNumber(of: offset)
         while offset < highWatermark, number < segmentCount {
@@ -79,14 +77,27 @@ public struct LogSnapshot: Sendable {
                 segment: segment, snapshot: self, wanted: offset, verifying: verifying,
                 memory: memory)
             if let batches = try reader.read(from: place.position, bytesMax: bytesMax) {
+                if !damages.isEmpty, let first = batches.slices.first {
+                    try requireIntact(from: offset, to: batches.header(first).baseOffset)
+                }
                 return ReadResult(batches: batches, damagedIndex: damagedIndex)
             }
             number += 1
         }
+        try requireIntact(from: offset, to: highWatermark)
         let nothing = FetchedBatches(
             memory: BatchMemory.heap(0), slices: [],
             nextOffset: max(offset, highWatermark), of: self)
         return ReadResult(batches: nothing, damagedIndex: damagedIndex)
+    }
+
+    /// Throws if offsets are lost, so that no read passes over them as if compaction had removed them.
+    private func requireIntact(from start: Offset, to end: Offset) throws(LogError) {
+        guard start < end,
+            let damage = damages.first(where: { $0.offsets.overlaps(start.rawValue..<end.rawValue) }
+            )
+        else { return }
+        throw .damaged(damage)
     }
 
     /// Reads batches from the end of the log without blocking on the disk.

@@ -120,6 +120,26 @@ struct CleaningCrashTests {
         }
     }
 
+    @Test("let no read pass from removed records over lost ones", arguments: [true, false])
+    func lossAfterSkip(isLast: Bool) throws {
+        let harness = try CompactionHarness()
+        let large = String(repeating: "x", count: 500)
+        for texts in [["first=\(large)", "key=1"], ["key=\(large)"]] {
+            for text in texts { try harness.append([text]) }
+            try harness.seal()
+        }
+        try harness.append(["last=1"])
+        try harness.clean()
+        for path in try harness.stores().dropFirst().prefix(isLast ? 9 : 1) {
+            harness.disk.erase(path)
+        }
+        try harness.reopen(commits: false, vouched: harness.log.durable)
+        harness.log.showAll()
+        #expect(throws: LogError.self) {
+            try harness.log.snapshot.read(from: Offset(1), bytesMax: 1000, verifying: true)
+        }
+    }
+
     @Test("open with a checkpoint and producers from before the pass, and count as committed")
     func stalePositions() throws {
         let harness = try CompactionHarness { $0.checkpointInterval = 1 }
