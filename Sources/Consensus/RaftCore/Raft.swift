@@ -299,7 +299,8 @@ public struct Raft: Sendable {
     /// elected.
     private mutating func loseLeader(into effects: inout [Effect]) {
         resetClock()
-        if isRebuilding { wakeOthers(into: &effects) }
+        // A compacted log takes the copies of damaged entries only from a leader that it knows.
+        if isRebuilding || !damaged.isEmpty { wakeOthers(into: &effects) }
         guard leader != nil else { return }
         leader = nil
         reportRole(into: &effects)

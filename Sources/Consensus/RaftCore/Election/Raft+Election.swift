@@ -195,6 +195,8 @@ extension Raft {
             setHardState(HardState(term: newTerm, vote: nil), into: &effects)
         }
         state = .follower
+        // A new leader may fall quiet before the next attempt.
+        if newLeader != nil, newLeader != leader { damaged.hurry() }
         leader = newLeader
         if newLeader != nil { clock.failedRounds = 0 }
         // A rejected vote request does not reset the election timer.

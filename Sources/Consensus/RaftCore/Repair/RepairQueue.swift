@@ -48,7 +48,7 @@ struct RepairQueue: Sendable {
     mutating func add(first: LogIndex, last: LogIndex) {
         guard !ranges.contains(where: { $0.first <= last && first <= $0.last }) else { return }
         ranges.append(Range(first: first, last: last, termsAreKnown: true, isFromStart: false))
-        (pause, failureCount) = (0, 0)
+        hurry()
     }
 
     /// Forgets the entries outside of the log's new bounds.
@@ -68,6 +68,9 @@ struct RepairQueue: Sendable {
         // Stay with the member that has answered.
         (pause, failureCount, attempt) = (0, 0, max(0, attempt - 1))
     }
+
+    /// Makes the next attempt due, at the shortest interval.
+    mutating func hurry() { (pause, failureCount) = (0, 0) }
 
     mutating func tick() { pause = max(0, pause - 1) }
 
