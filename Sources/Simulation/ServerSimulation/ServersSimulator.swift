@@ -47,6 +47,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case stopsTookTurns
     case partitionRevoked, sessionExpired, rebalanceTimedOut, mixedGroup
     case memberCommitted, commitFenced
+    case pairDamaged, diskRolledBack, damageRefused, purgeMissed, recordsTrimmed
 }
 
 /// The result of a run.

@@ -237,6 +237,11 @@ package final class ControlNode {
         return context.outputs
     }
 
+    /// Checks the invariants that hold after each turn.
+    package func checkInvariants() {
+        if stopFault == nil { reconciler.checkInvariants() }
+    }
+
     private func keepUp() {
         nextUpkeep = now.milliseconds + Self.upkeepInterval
         gate.follow()

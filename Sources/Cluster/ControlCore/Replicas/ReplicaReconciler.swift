@@ -83,6 +83,19 @@ final class ReplicaReconciler {
         if let topic = context.state.topic(id: GroupsTopic.id) { reconcile([topic], areNew: true) }
     }
 
+    /// Checks that the commands so far have followed the whole committed state.
+    func checkInvariants() {
+        let topics = context.state.topics
+        precondition(
+            entries.count == topics.count,
+            "\(entries.count) topics are applied, and the state has \(topics.count)")
+        for topic in topics {
+            precondition(
+                entries[topic.id]?.applied.topic == topic,
+                "a committed change of the topic \(topic.name) is not applied")
+        }
+    }
+
     /// Takes the present topic defaults; returns whether they have changed.
     private func noteDefaults() -> Bool {
         guard context.topicDefaults != defaults else { return false }

@@ -220,6 +220,19 @@ package final class ReplicaHost {
         return outputs
     }
 
+    /// Checks the invariants that hold after each turn.
+    package func checkInvariants() {
+        precondition(
+            names.count == node.sortedReplicas.count,
+            "\(names.count) replicas have a name, and \(node.sortedReplicas.count) are open")
+        precondition(
+            departing.allSatisfy { node.replica(of: $0) != nil },
+            "a handover waits for a replica that is not open")
+        precondition(
+            controllingTerm == nil || node.replica(of: .metadata)?.raft.term == controllingTerm,
+            "the server controls the cluster in another term than that of its metadata log")
+    }
+
     /// Removes and returns the reports since the last call.
     package func takeReports() -> [ReplicaReport] {
         let unsound = repairs.takeUnsound()

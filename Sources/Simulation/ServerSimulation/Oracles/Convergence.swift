@@ -152,6 +152,9 @@ struct Convergence {
             try expect(
                 replica.log.highWatermark == leader.log.nextOffset,
                 "\(replica.name) does not catch up")
+            try expect(
+                replica.log.logStartOffset == leader.log.logStartOffset,
+                "\(replica.name) begins at another offset than its leader")
         }
         for process in processes {
             try expect(
@@ -229,9 +232,14 @@ struct Convergence {
         }
         let open = process.shards.replicas.compactMap { $0.callers?.spec.folder }
         try expect(open.count == folders.count, "\(process.name) has a replica too many")
-        let present = (try? process.directory.partitions().known.map(\.name)) ?? []
-        for name in present {
-            try expect(folders.contains(name), "\(process.name) keeps the leftover folder \(name)")
+        for folder in (try? process.directory.partitions().known) ?? [] {
+            // The state forgets a deletion once it is confirmed, and an unknown folder is never removed.
+            let hasReturned =
+                world.replicas.wasRolledBack(process) && state.topic(id: folder.topic) == nil
+                && !state.isDeleted(folder.topic)
+            try expect(
+                folders.contains(folder.name) || hasReturned,
+                "\(process.name) keeps the leftover folder \(folder.name)")
         }
     }
 

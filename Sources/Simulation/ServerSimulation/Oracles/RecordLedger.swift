@@ -37,6 +37,10 @@ final class RecordLedger {
     private var periods: [TopicID: [Period]] = [:]
     /// The partitions that may have lost acknowledged records.
     private var damaged: Set<GroupID> = []
+    /// The highest offset before which an operator has asked to delete each partition's records.
+    private var trims: [GroupID: Offset] = [:]
+    /// The highest durable log start of each partition, and the term in which it was seen first.
+    private var starts: [GroupID: (offset: Offset, term: Term)] = [:]
     private var producerIDs: Set<Int64> = []
 
     init(_ timeline: Timeline, skewMax: Int64, compactions: CompactionLedger) {
@@ -88,6 +92,10 @@ final class RecordLedger {
         }
     }
 
+    func noteTrim(of group: GroupID, before offset: Offset) {
+        trims[group] = max(offset, trims[group] ?? .zero)
+    }
+
     func notePowerCut(of machine: Int) {
         for group in entries.keys.sorted() { forgive(group) { $0.unsyncedAt == machine } }
     }
@@ -111,6 +119,10 @@ final class RecordLedger {
     func checkStart(of replica: Replica) {
         let (group, start) = (replica.group, replica.log.logStartOffset)
         for entry in entries[group]?.prefix(while: { $0.offset < start }) ?? [] {
+            guard entry.offset >= trims[group] ?? .zero else {
+                timeline.mark(.recordsTrimmed)
+                continue
+            }
             // A segment expires by the records that compaction has left in it.
             if compactions.mayRemove(entry.offset, of: group) { continue }
             let age = timeline.now - entry.time + skewMax
@@ -127,8 +139,24 @@ final class RecordLedger {
         entries[group]?.removeAll { $0.offset < start }
     }
 
-    /// Checks that a new leader has the records that were acknowledged in earlier terms.
+    /// Takes the log start that a replica's group has agreed on, or that an only replica has synced.
+    func noteStart(of replica: Replica) {
+        let start = replica.hasCopies ? replica.log.agreedStart : replica.log.durable.start
+        guard start > starts[replica.group]?.offset ?? .zero else { return }
+        starts[replica.group] = (start, replica.raft.term)
+    }
+
+    /// Checks that a log has no record whose deletion was durable before a term.
+    private func checkDeleted(in replica: Replica, before term: Term) {
+        guard let start = starts[replica.group], start.term < term,
+            replica.log.logStartOffset < start.offset, !mayHaveLostRecords(replica.group)
+        else { return }
+        timeline.fail("\(replica.name) has the deleted offset \(replica.log.logStartOffset) again")
+    }
+
+    /// Checks that a new leader has the acknowledged records and the deletions of earlier terms.
     func checkLeader(_ replica: Replica) {
+        checkDeleted(in: replica, before: replica.raft.term)
         guard let last = entries[replica.group]?.last(where: { $0.term < replica.raft.term }),
             last.offset >= replica.log.highWatermark
         else { return }
@@ -140,6 +168,7 @@ final class RecordLedger {
     /// - Parameter removed: The serial numbers of the records that compaction was allowed to remove.
     func checkContent(of replica: Replica, besides removed: [Offset: UInt64]) {
         checkStart(of: replica)
+        checkDeleted(in: replica, before: Term(.max))
         var serials = removed
         var latest: [[UInt8]: UInt64] = [:]
         do throws(Fault) {

@@ -17,6 +17,7 @@ final class ReplicaLedger {
     private let timeline: Timeline
     /// The replicas whose votes or files a server has begun to discard.
     private var discarded: Set<Place> = []
+    private var rolledBack: Set<StoreID> = []
     /// The highest term in which a partition of each topic had a leader.
     private var terms: [TopicID: Term] = [:]
     /// The highest term of the deleted topics with each name.
@@ -68,6 +69,16 @@ final class ReplicaLedger {
     func noteRelease(of folder: ReplicaFolder, at process: ServerProcess) {
         guard !process.machine.isLost else { return }
         discarded.insert(Place(store: process.identity.store, folder: folder))
+    }
+
+    /// Lets a server open its discarded replicas again, since it returns to an earlier state.
+    func noteRollback(of process: ServerProcess) {
+        discarded = discarded.filter { $0.store != process.identity.store }
+        rolledBack.insert(process.identity.store)
+    }
+
+    func wasRolledBack(_ process: ServerProcess) -> Bool {
+        rolledBack.contains(process.identity.store)
     }
 
     /// Checks that the committed state needs a folder no more.

@@ -11,12 +11,15 @@ struct RepairPlan {
     let probesHealth: Bool
     /// Whether a server joins just before that.
     let joinsFirst: Bool
+    /// Whether all topics have three replicas or more, so that any file of a server may be damaged.
+    let replicatesAll: Bool
 
     init(_ random: inout SplitMix64, serverCount: Int, damages: Bool?) {
         damagesFiles = (damages ?? random.happens(percent: 35)) && serverCount >= 3
         termsMax = random.pick([1, 2, 1024, 1024])
         probesHealth = random.happens(percent: 20)
         joinsFirst = random.happens(percent: 50)
+        replicatesAll = damagesFiles && random.happens(percent: 80)
     }
 
     /// Adds damage to the other acts, also while the clients are idle.

@@ -58,6 +58,8 @@ struct ServersPlan {
     let hasTransactions: Bool
     /// Whether the members of a consumer group run.
     let hasGroups: Bool
+    /// Whether an operator deletes records from the front of partitions.
+    let trims: Bool
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, _ options: ServersOptions) {
@@ -106,6 +108,7 @@ struct ServersPlan {
         compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
         hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
         hasGroups = options.hasGroups
+        trims = aside.happens(percent: repairs.damagesFiles ? 50 : 10)
     }
 
     /// Limits so small that each is reached.

@@ -120,6 +120,7 @@ final class ControlThread {
         inputs = []
         for input in taken { input(node) }
         outputs += node.endTurn()
+        if process.isAlive { node.checkInvariants() }
         performOutputs()
         timer.set(after: node.idleMilliseconds) { [self] in turn() }
     }

@@ -201,6 +201,7 @@ final class CoordinatorHost {
         var effects: [JointNode.Effect] = []
         tenure.node.receive(.tick, at: time, into: &effects)
         tenure.node.receive(input, at: time, into: &effects)
+        if case .serving = tenure.node.phase { tenure.node.core.groups.checkInvariants() }
         perform(effects, of: tenure)
     }
 

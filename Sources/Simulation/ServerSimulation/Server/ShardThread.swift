@@ -306,7 +306,7 @@ final class ShardThread {
     func deleteRecords(of group: GroupID, before offset: Offset) {
         submit { host in
             guard let replica = host.node.replica(of: group) else { return }
-            // The next snapshot tries again.
+            // The next snapshot, or the operator, tries again.
             _ = try? host.node.deleteRecords(of: replica, before: offset)
         }
     }
@@ -365,10 +365,22 @@ final class ShardThread {
         let outputs = host.endTurn()
         for report in host.takeReports() { self.report(report) }
         for output in outputs where process.isAlive { perform(output, host) }
+        if process.isAlive { checkInvariants(of: host) }
         for work in host.node.takeWALWork() where process.isAlive {
             let number = walWorkCount
             (walWork[number], walWorkCount) = (work, number + 1)
             process.after(process.diskTime()) { [self] in runWALWork(number) }
+        }
+    }
+
+    private func checkInvariants(of host: ReplicaHost) {
+        host.checkInvariants()
+        for replica in host.node.sortedReplicas {
+            guard let callers = replica.callers, callers.checkedInputs != replica.inputCount else {
+                continue
+            }
+            callers.checkedInputs = replica.inputCount
+            replica.checkInvariants()
         }
     }
 
@@ -426,6 +438,8 @@ final class ShardThread {
 
     private func publish(_ replica: Replica) {
         guard let callers = replica.callers else { return }
+        // The log also changes without an input of the core.
+        callers.checkedInputs = nil
         let term = replica.isReady && replica.log.failure == nil ? replica.raft.term : nil
         if replica.group == .metadata {
             guard !replica.raft.isRebuilding else { return }
@@ -434,6 +448,7 @@ final class ShardThread {
             process.control.publish(snapshot)
         } else if !process.machine.isLost {
             if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
+            world.records.noteStart(of: replica)
             if world.plan.compaction != nil, callers.spec.topicSettings != nil,
                 replica.group.topic != GroupsTopic.id
             {
@@ -441,7 +456,8 @@ final class ShardThread {
                     world.records.mayHaveLostRecords(replica.group) || world.plan.relaxesDurability
                 callers.readEnd = world.compactions.read(
                     replica, from: callers.readEnd, mayDiffer: mayDiffer)
-                if !process.machine.isDamaged {
+                // A replica that knows of its damage is stopped, or is about to be.
+                if !replica.raft.hasFailed, !replica.log.mayHaveOlderStores {
                     world.compactions.check(replica, mayHaveLost: mayDiffer)
                 }
             }
@@ -477,6 +493,15 @@ final class ShardThread {
             process.trace("\(callers.spec.name): \(event)")
             guard !process.machine.isDamaged, !process.machine.isLost else { return }
             process.timeline.fail("\(replica.name) has sound files, and \(event)")
+        case .failed(.damaged(let damage)) where damage.path == replica.log.directory:
+            process.trace("\(callers.spec.name): \(event)")
+            process.timeline.mark(.purgeMissed)
+            callers.hasMissedPurge = true
+            // A copy that a restart has interrupted begins again.
+            guard !process.machine.wasDamaged, !process.machine.isLost,
+                callers.spec.folder?.assignment == 1
+            else { return }
+            process.timeline.fail("\(replica.name) has sound files, and ends below the horizon")
         case .roleChanged, .membersChanged, .failed: process.trace("\(callers.spec.name): \(event)")
         default: break
         }
@@ -503,7 +528,8 @@ final class ShardThread {
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         for replica in host.node.sortedReplicas where !replica.isSyncing {
             guard let failure = replica.log.failure, let callers = replica.callers else { continue }
-            let isPlanned = process.machine.isDamaged || process.machine.isDiskFailing
+            let isPlanned =
+                process.machine.isDamaged || process.machine.isDiskFailing || callers.hasMissedPurge
             // A damaged log may have lost the entries that name the other members.
             let placed = world.history.state.placement(of: replica.group)?.replicas.count ?? 0
             if !failure.isPassing, replica.hasCopies || placed > 1, isPlanned { continue }

@@ -227,10 +227,10 @@ final class ClusterOperator {
         timeline.after(500) { [self] in keepUp() }
         giveUpIrreplaceable()
         // A damaged store comes back as its successor, without an operator.
+        let gone = abandoned + world.removedStores + world.emptiedStores
         let dead = world.deadServers.filter { number in
             !world.plan.repairs.damagesFiles
-                || state.server(number).map { (abandoned + world.removedStores).contains($0.store) }
-                    == true
+                || state.server(number).map { gone.contains($0.store) } == true
         }
         if !lost.isEmpty || groups.contains(where: { !dead.isEmpty && needs(dead, $0) }) {
             return recover(without: lost.union(dead))

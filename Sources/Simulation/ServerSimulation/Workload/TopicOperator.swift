@@ -63,10 +63,10 @@ struct TopicOperator {
         if let plan = world.plan.compaction, world.plan.featureLevelMax == .max {
             settings += plan.settings(&random)
         }
+        let needsCopies =
+            world.plan.repairs.replicatesAll || world.machines.contains(where: \.isDamaged)
         let replicas: ReplicaCount = random.pick(
-            [
-                .auto, .auto, .auto, .fixed(1), .fixed(2), .fixed(3),
-            ].map { world.machines.contains(where: \.isDamaged) ? .auto : $0 })
+            [.auto, .auto, .auto, .fixed(1), .fixed(2), .fixed(3)].map { needsCopies ? .auto : $0 })
         request("create \(name)") { [settings] node, done throws(Fault) in
             try node.topics.create(
                 name, partitionCount: count, settings: settings, replicas: replicas, then: done)

@@ -1,12 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import RaftCore
+internal import Records
+internal import Replication
 internal import SimulatedDisk
 internal import SimulationCore
 
 /// A computer with a disk and a configuration, on which a server may run.
 final class Machine {
     enum Crash { case kill, powerCut }
+
+    /// Damage to files that has not been seen healed.
+    struct Damage {
+        /// The commit index of each replica before the damage.
+        var commits: [GroupID: LogIndex] = [:]
+        /// Whether the server may refuse to start or be told to stop, so that it needs an empty disk.
+        var mayBeRefused = false
+    }
 
     let index: Int
     let rack: String
@@ -35,8 +46,11 @@ final class Machine {
     var isDiskFull = false
     /// Whether a write or a sync may have failed since the last restart by an operator.
     var isDiskFailing = false
-    /// Whether files were damaged, and have not been seen healed since.
-    var isDamaged = false
+    var damage: Damage?
+    /// Whether files were damaged at any time.
+    var wasDamaged = false
+    /// Earlier moments of the disk, in a run with damage.
+    var images: [DiskImage] = []
     /// Whether the cluster has refused its latest request for admission for good.
     var isRefused = false
     /// The crash that follows when the disk stops.
@@ -49,6 +63,7 @@ final class Machine {
         disk = SimulatedFileSystem(seed: seed)
     }
 
+    var isDamaged: Bool { damage != nil }
     var name: String { "m\(index)" }
     var address: String { "\(name):\(port)" }
 

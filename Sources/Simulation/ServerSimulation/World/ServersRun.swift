@@ -40,6 +40,7 @@ struct ServersRun {
         if plan.repairs.probesHealth { probeHealth() }
         comeToRest()
         if let group { converge(group) }
+        if plan.repairs.damagesFiles, timeline.failure == nil { probeDamage() }
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
         // By the seed and last, so that it changes nothing before it.
@@ -74,6 +75,8 @@ struct ServersRun {
         for number in 0..<(plan.compaction == nil ? 3 : 8) { _ = Producer(number, in: world) }
         _ = Committer(in: world)
         for number in 0..<(plan.hasTransactions ? 3 : 0) { _ = Transactor("x\(number)", in: world) }
+        if plan.trims { _ = Trimmer(in: world) }
+        if plan.repairs.damagesFiles { DiskImage.keepTaking(in: world, world.random.fork()) }
         cluster.keepUp()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
             timeline.after(act.time) {
@@ -163,6 +166,14 @@ struct ServersRun {
             }
         }
         HealthProbe(world: world).run()
+    }
+
+    /// Damages a server at rest, when compaction has purged all that it will.
+    private func probeDamage() {
+        var damage = FileDamage(world: world, random: world.random.fork())
+        damage.cause()
+        timeline.run(until: timeline.now + FileDamage.patience + 3000)
+        comeToRest()
     }
 
     private func probeStops() {

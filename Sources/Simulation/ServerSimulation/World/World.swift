@@ -27,6 +27,9 @@ final class World {
     /// The stores of removed servers; a late request for admission can make one a member that never runs.
     private(set) var removedStores: [StoreID] = []
 
+    /// The damaged stores that were refused, and whose disks an operator has emptied.
+    private(set) var emptiedStores: [StoreID] = []
+
     /// Every process of the run: callbacks may outlive one.
     private var processes: [ServerProcess] = []
 
@@ -170,6 +173,9 @@ final class World {
             guard machine.disk.isStopped else { return }
         } catch {
             guard machine.disk.isStopped || machine.isDiskFull || machine.isDiskFailing else {
+                guard machine.damage?.mayBeRefused != true else {
+                    return emptyDisk(of: machine, because: "\(error)")
+                }
                 return timeline.fail("\(machine.name) does not start: \(error)")
             }
         }
@@ -190,6 +196,9 @@ final class World {
             }
             isOver = true
             if case .failure(let fault) = result {
+                if fault.code == .dataDirectoryUnusable, machine.damage?.mayBeRefused == true {
+                    return emptyDisk(of: machine, because: "\(fault)")
+                }
                 machine.isRefused = !fault.code.isRetryable
             } else {
                 machine.isRefused = false
@@ -254,10 +263,22 @@ final class World {
         } else if history.state.server(process.number) == nil {
             timeline.mark(.removalTold)
             removedStores.append(process.identity.store)
+        } else if process.machine.damage?.mayBeRefused == true {
+            return emptyDisk(of: process.machine, because: reason)
         } else {
             timeline.fail("the member \(process.number) is told to stop: \(reason)")
         }
         switchOff(process.machine)
+    }
+
+    /// Starts a damaged server that is refused with an empty disk, as the refusal says.
+    private func emptyDisk(of machine: Machine, because reason: String) {
+        timeline.trace("\(machine.name) gets an empty disk: \(reason)")
+        timeline.mark(.damageRefused)
+        crash(machine, .kill, downFor: 300)
+        emptiedStores += history.state.servers.filter { $0.name == machine.name }.map(\.store)
+        machine.replaceDisk(seed: random.next())
+        machine.damage?.mayBeRefused = false
     }
 
     /// Ends a machine's server for good.
