@@ -391,10 +391,11 @@ let package = Package(
 
         // Tests
         .target(
-            name: "TestSupport",
-            dependencies: [
-                "SimulatedDisk", "Disk", "Bytes", certificates, asn1, crypto, logging,
-            ], path: "Tests/TestSupport", swiftSettings: shared),
+            name: "TestSupport", dependencies: ["SimulatedDisk", "Disk", "Bytes", logging],
+            path: "Tests/TestSupport", swiftSettings: shared),
+        .target(
+            name: "SecuritySupport", dependencies: ["Bytes", certificates, asn1, crypto],
+            path: "Tests/SecuritySupport", swiftSettings: shared),
         .target(
             name: "BrokerSupport",
             dependencies: [
@@ -409,8 +410,8 @@ let package = Package(
         tests(
             "Base/EncryptionTests",
             [
-                "TestSupport", "Encryption", "Faults", "Sockets", nioCore, nioEmbedded, nioPosix,
-                tls, certificates, asn1, logging,
+                "TestSupport", "SecuritySupport", "Encryption", "Faults", "Sockets", nioCore,
+                nioEmbedded, nioPosix, tls, certificates, asn1, logging,
             ]),
         tests("Base/ThreadingTests", ["Threading", "Sharing", "Faults", deque]),
         tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk", "Disk"]),
@@ -508,19 +509,19 @@ let package = Package(
         tests(
             "Server/AgentTests",
             [
-                "TestSupport", "CordwoodClient", "Agent", "Encryption", "Sasl", "LogAPI",
-                "BrokerRuntime", "Telemetry", "ClusterCore", "AccessCore", "Peers", "Membership",
-                "SerfCore", "CommitLog", "SimulatedDisk", "Sockets", "CSystemCalls", "Disk",
-                "Records", "Faults", "Bytes", grpcCore, grpcTransport, swiftProtobuf, nioCore,
-                nioPosix, lifecycle, logging,
+                "TestSupport", "SecuritySupport", "CordwoodClient", "Agent", "Encryption", "Sasl",
+                "LogAPI", "BrokerRuntime", "Telemetry", "ClusterCore", "AccessCore", "Peers",
+                "Membership", "SerfCore", "CommitLog", "SimulatedDisk", "Sockets", "CSystemCalls",
+                "Disk", "Records", "Faults", "Bytes", grpcCore, grpcTransport, swiftProtobuf,
+                nioCore, nioPosix, lifecycle, logging,
             ]),
-        tests("Protocols/SaslTests", ["TestSupport", "Sasl", "AccessCore", "Bytes", crypto]),
+        tests("Protocols/SaslTests", ["SecuritySupport", "Sasl", "AccessCore", "Bytes", crypto]),
         tests("Protocols/KafkaProtocolTests", ["KafkaProtocol", "Bytes"], exclude: ["Golden"]),
         tests(
             "Protocols/KafkaServiceTests",
             [
-                "TestSupport", "BrokerSupport", "KafkaService", "KafkaProtocol", "Sasl",
-                "BrokerRuntime", "PartitionRuntime", "Traces", "GroupCore", "ClusterCore",
+                "TestSupport", "SecuritySupport", "BrokerSupport", "KafkaService", "KafkaProtocol",
+                "Sasl", "BrokerRuntime", "PartitionRuntime", "Traces", "GroupCore", "ClusterCore",
                 "AccessCore", "CommitLog", "SimulatedDisk", "Disk", "Threading", "Compression",
                 "Records", "Faults", "Bytes", crypto, nioCore, nioEmbedded, logging,
             ]),

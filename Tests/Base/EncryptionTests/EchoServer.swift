@@ -3,8 +3,8 @@
 import NIOCore
 import NIOPosix
 import NIOSSL
+import SecuritySupport
 import Synchronization
-import TestSupport
 
 @testable import Encryption
 

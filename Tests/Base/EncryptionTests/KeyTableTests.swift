@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import NIOSSL
+import SecuritySupport
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@
 import NIOCore
 import NIOEmbedded
 import NIOSSL
+import SecuritySupport
 import TestSupport
 import Testing
 

@@ -4,7 +4,7 @@ import AccessCore
 import Bytes
 import Crypto
 import Sasl
-import TestSupport
+import SecuritySupport
 import Testing
 
 /// A proof of the right length.

@@ -7,8 +7,8 @@ import KafkaProtocol
 import NIOCore
 import NIOEmbedded
 import Sasl
+import SecuritySupport
 import SimulatedDisk
-import TestSupport
 import Testing
 
 @testable import KafkaService

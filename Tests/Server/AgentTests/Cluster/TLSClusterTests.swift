@@ -5,9 +5,9 @@ import BrokerRuntime
 import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import LogAPI
+import SecuritySupport
 import SwiftProtobuf
 import Synchronization
-import TestSupport
 import Testing
 
 @testable import Agent
