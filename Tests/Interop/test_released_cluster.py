@@ -1,16 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three servers start on the data directories of a released cluster and find everything in them.
 
-Tests/Promises/ffc0c46e/cluster.json lists the content. The servers that wrote it were killed, so
+Tests/Promises/RELEASE/cluster.json lists the content. The servers that wrote it were killed, so
 the directories also need recovery.
 """
 
 import hashlib
 import json
+import subprocess
 import sys
+import tarfile
 
 import pytest
-from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
 
 from clients import ROOT
@@ -19,13 +21,15 @@ sys.path.insert(0, str(ROOT / "scripts"))
 
 from promises import released_cluster  # noqa: E402
 
-EXPECTED = json.loads(released_cluster.ARCHIVE.with_name("cluster.json").read_text())
+# This release also has a compacted topic, transactions, a group of the consumer protocol, and a
+# write-ahead log that was not replayed.
+LEVEL_8 = "3a36f178"
 SECONDS = 60
 
 
-def expected(prefix):
+def items_of(expected, prefix):
     """The expected items whose keys start with a prefix, by the rest of the key."""
-    items = {key.removeprefix(prefix): value for key, value in EXPECTED.items()
+    items = {key.removeprefix(prefix): value for key, value in expected.items()
              if key.startswith(prefix)}
     assert items
     return items
@@ -36,9 +40,19 @@ def partition_named(name):
     return TopicPartition(topic, int(number), OFFSET_BEGINNING)
 
 
+@pytest.fixture(scope="module", params=released_cluster.RELEASES)
+def release(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def cluster(binary, tmp_path_factory):
-    with released_cluster.start(binary, tmp_path_factory.mktemp("released")) as cluster:
+def expected(release):
+    return json.loads((released_cluster.PROMISES / release / "cluster.json").read_text())
+
+
+@pytest.fixture(scope="module")
+def cluster(binary, release, tmp_path_factory):
+    with released_cluster.start(binary, tmp_path_factory.mktemp("released"), release) as cluster:
         yield cluster
 
 
@@ -52,28 +66,30 @@ def kafka(host, **settings):
     return {"bootstrap.servers": f"{host}:{released_cluster.KAFKA_PORT}", **settings}
 
 
-def test_topics_keep_their_partitions_replicas_and_settings(cluster, host):
+def test_topics_keep_their_partitions_replicas_and_settings(cluster, expected, host):
     admin = AdminClient(kafka(host))
     topics = {name: topic for name, topic in admin.list_topics(timeout=SECONDS).topics.items()
               if not name.startswith("__")}
-    assert sorted(topics) == EXPECTED["topics"]
+    assert sorted(topics) == expected["topics"]
     replicas = {f"{name}-{number}": len(partition.replicas) for name, topic in topics.items()
                 for number, partition in topic.partitions.items()}
-    assert replicas == {name: item["replicas"] for name, item in expected("partition ").items()}
+    assert replicas == {
+        name: item["replicas"] for name, item in items_of(expected, "partition ").items()}
     answers = admin.describe_configs([ConfigResource("topic", name) for name in topics])
     overrides = {
         resource.name: {key: entry.value for key, entry in answer.result(SECONDS).items()
                         if entry.source == ConfigSource.DYNAMIC_TOPIC_CONFIG.value}
         for resource, answer in answers.items()}
-    assert overrides == expected("settings ")
+    assert overrides == items_of(expected, "settings ")
 
 
-def test_records_are_unchanged_and_the_next_one_follows_them(cluster):
+def test_records_are_unchanged_and_the_next_one_follows_them(cluster, expected):
     host = released_cluster.HOSTS[0]
     consumer = Consumer(kafka(host, **{
-        "group.id": "reader", "enable.auto.commit": False, "fetch.wait.max.ms": 10}))
+        "group.id": "reader", "enable.auto.commit": False, "fetch.wait.max.ms": 10,
+        "isolation.level": "read_committed", "enable.partition.eof": True}))
     try:
-        for name, item in expected("partition ").items():
+        for name, item in items_of(expected, "partition ").items():
             found = read(consumer, partition_named(name))
             assert found == (item["offsets"], item["records"], item["sha256"]), name
     finally:
@@ -83,7 +99,7 @@ def test_records_are_unchanged_and_the_next_one_follows_them(cluster):
     producer.produce("orders", b"new", partition=0,
                      on_delivery=lambda error, message: results.append(error or message.offset()))
     producer.flush(SECONDS)
-    assert results == [EXPECTED["partition orders-0"]["offsets"][1]]
+    assert results == [expected["partition orders-0"]["offsets"][1]]
 
 
 def read(consumer, partition):
@@ -91,17 +107,20 @@ def read(consumer, partition):
     start, end = consumer.get_watermark_offsets(partition, timeout=SECONDS)
     consumer.assign([partition])
     records = []
-    while len(records) < end - start:
+    while True:
         message = consumer.poll(SECONDS)
-        assert message is not None and message.error() is None, (partition, len(records))
+        assert message is not None, (partition, len(records))
+        if message.error():
+            assert (message.error().code(), message.offset()) == (KafkaError._PARTITION_EOF, end)
+            break
         records.append(repr((message.offset(), message.key(), message.value(), message.headers(),
                              message.timestamp())))
     return [start, end], len(records), hashlib.sha256("".join(records).encode()).hexdigest()
 
 
-def test_groups_keep_their_committed_offsets(cluster):
-    partitions = [partition_named(name) for name in expected("partition ")]
-    for number, offsets in expected("group-").items():
+def test_groups_keep_their_committed_offsets(cluster, expected):
+    partitions = [partition_named(name) for name in items_of(expected, "partition ")]
+    for number, offsets in items_of(expected, "group-").items():
         member = Consumer(kafka(released_cluster.HOSTS[0], **{"group.id": f"group-{number}"}))
         try:
             committed = member.committed(partitions, timeout=SECONDS)
@@ -111,8 +130,29 @@ def test_groups_keep_their_committed_offsets(cluster):
 
 
 @pytest.mark.parametrize("command", ["acl", "user", "quota"])
-def test_access_rules_users_and_quotas_are_kept(cluster, host, command):
+def test_access_rules_users_and_quotas_are_kept(cluster, expected, host, command):
     found = json.loads(cluster.run(f"{command} list -o json", host))
     # Later versions may add fields.
-    fields = EXPECTED[command][0].keys()
-    assert [{key: item[key] for key in fields} for item in found] == EXPECTED[command]
+    fields = expected[command][0].keys()
+    assert [{key: item[key] for key in fields} for item in found] == expected[command]
+
+
+def test_groups_keep_their_protocols(cluster, release):
+    groups = json.loads(cluster.run("group list -o json"))
+    assert [group["group"] for group in groups if group["type"] == "consumer"] == (
+        ["group-4"] if release == LEVEL_8 else [])
+
+
+def test_a_released_write_ahead_log_restores_what_the_segments_have_lost(binary, tmp_path):
+    """The segments of a killed server are complete, so this cuts them as a power cut may."""
+    with tarfile.open(released_cluster.PROMISES / LEVEL_8 / "cluster.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    data = tmp_path / "n1"
+    recorded = (data / "wal/0").read_bytes()
+    stores = {path: path.read_bytes().rstrip(b"\0") for path in data.rglob("*.store")}
+    cut = [path for path, content in stores.items() if content[-100:] in recorded]
+    assert len(cut) == 24
+    for path in cut:
+        path.write_bytes(stores[path][:-8])
+    subprocess.run([binary, "debug", "replay", data], check=True, timeout=SECONDS)
+    assert [path for path in stores if path.read_bytes().rstrip(b"\0") != stores[path]] == []

@@ -15,7 +15,8 @@ TRACE = "trace produce orders -o json"
 BALANCE = "cluster balance --dry-run -o json"
 COMMANDS = [
     "cluster status -o json", "cluster servers -o json", BALANCE,
-    "topic list -o json", "topic describe orders -o json", "group lag group-0 -o json",
+    "topic list -o json", "topic describe orders -o json", "topic describe table -o json",
+    "group lag group-0 -o json", "group describe group-4 -o json",
     "top -n 1 --interval 100ms -o json", "trace show {trace} -o json", "acl list -o json",
     "acl check billing read --topic orders -o json", "user list -o json", "quota list -o json",
     "cert show certs/server.pem -o json", "cert refused -o json",

@@ -55,7 +55,8 @@ def promises(cluster: Cluster, trace_id: str) -> Iterator[str]:
         raise LookupError(f"GET {API}/openapi.json returned status {status}")
     document = json.loads(text)
     yield from documented(document)
-    names = {"topic": "orders", "group": "group-0", "trace_id": trace_id}
+    # The stored transactional id expires, so the request is for an unknown one.
+    names = {"topic": "orders", "group": "group-0", "trace_id": trace_id, "id": "unknown"}
     for target in UNDOCUMENTED:
         yield from observed("GET", target, names)
     for path, operations in document["paths"].items():

@@ -19,6 +19,7 @@ import tarfile
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
 
 from . import cluster_output
 
@@ -35,6 +36,8 @@ REMOTE = [
     "consume orders --from start -o json", "consume orders -p 0 --count 99 -o jsonl",
     "group list -o json", "group describe billing -o json", "group describe live -o json",
     "group lag billing -o json", "group lag --all -o json", "group lag --all -o jsonl",
+    "group describe modern -o json", "group config modern -o json", "topic defaults -o json",
+    "transaction list -o json", "transaction describe open -o json",
     "group reset audit --to start --dry-run -o json", "cluster status -o json",
     "cluster servers -o json", "clients -o json", "members list -o json",
     "members join {observer} {closed} -o json", "members query load --wait 1s -o json",
@@ -45,12 +48,15 @@ REMOTE = [
 # end of the first one is an event for the second.
 FOLLOWING = {
     "debug gossip --join {gossip} --cluster-key-file {keys} -o json": '"coalesce":',
-    "members list --follow -o json": '"change":"left"'}
+    "members list --follow -o json": '"change":"left"',
+    "group consume modern empty -o jsonl": '"offset":'}
 # Commands for the data of a stopped server, one after the other.
 STOPPED = [
     "debug verify {data} -o json", "debug dump-segment {store} -o json",
     "debug repair {data} --yes -o json", "debug verify {data} -o json"]
 NODE = "cordwood-1"
+# More than kcat reads before it produces.
+RECORDS = b"record\n" * 2000
 SECONDS = 60
 
 
@@ -172,9 +178,13 @@ def run_all(binary, folder, note):
             # The scrubber finds the damage.
             wait("topic describe trimmed -o json", lambda topic: any(
                 partition["damaged"] for partition in topic["partition_states"]))
-            with group_member(json.loads(ready)["kafka"]):
-                wait("group describe live -o json", lambda group: any(
-                    member["assignment"] for member in group["members"]))
+            kafka = json.loads(ready)["kafka"]
+            with kcat(kafka, "-G live orders"), \
+                    kcat(kafka, "-P -t trimmed -X transactional.id=open", RECORDS):
+                for group in ("live", "modern"):
+                    wait(f"group describe {group} -o json", lambda found: any(
+                        member["assignment"] for member in found["members"]))
+                wait("transaction list -o json", lambda found: found and found[0]["partitions"])
                 begin("members event deploy v1").communicate(timeout=SECONDS)
                 list(threads.map(run, LOCAL + REMOTE))
             for line, process in following.items():
@@ -214,13 +224,14 @@ def ending(server):
 
 
 @contextlib.contextmanager
-def group_member(kafka):
-    """A member of the consumer group `live`."""
-    member = subprocess.Popen(
-        ["setpriv", "--pdeathsig", "KILL", "kcat", "-b", kafka, "-G", "live", "orders"],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        yield
-    finally:
-        member.kill()
-        member.wait()
+def kcat(kafka: str, arguments: str, records: bytes = b"") -> Iterator[None]:
+    """Runs kcat. Its input stays open, and so does the transaction of a producer."""
+    with subprocess.Popen(
+        ["setpriv", "--pdeathsig", "KILL", "kcat", "-b", kafka, *arguments.split()], bufsize=0,
+        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    ) as client:
+        try:
+            client.stdin.write(records)
+            yield
+        finally:
+            client.kill()

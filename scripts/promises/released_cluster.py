@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three servers on a copy of the data directories that a cluster of commit ffc0c46e wrote."""
+"""Three servers on a copy of the data directories that a released cluster wrote."""
 
 import contextlib
 import dataclasses
@@ -11,7 +11,9 @@ import time
 from collections.abc import Callable, Iterator
 from typing import TypeVar
 
-ARCHIVE = pathlib.Path(__file__).resolve().parents[2] / "Tests/Promises/ffc0c46e/cluster.tar.gz"
+PROMISES = pathlib.Path(__file__).resolve().parents[2] / "Tests/Promises"
+# The releases whose folders have a cluster, oldest first.
+RELEASES = ("ffc0c46e", "3a36f178")
 # The stored metadata contains these addresses, so only one such cluster can run at a time.
 HOSTS = ("127.78.0.1", "127.78.0.2", "127.78.0.3")
 GRPC_PORT, GOSSIP_PORT, PEER_PORT, ADMIN_PORT, KAFKA_PORT = 8400, 8401, 8402, 8480, 9092
@@ -73,9 +75,11 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def start(binary: pathlib.Path, directory: pathlib.Path) -> Iterator[Cluster]:
+def start(
+    binary: pathlib.Path, directory: pathlib.Path, release: str = RELEASES[-1]
+) -> Iterator[Cluster]:
     """Runs the cluster in a directory, and yields it when every server reports it as healthy."""
-    with tarfile.open(ARCHIVE) as archive:
+    with tarfile.open(PROMISES / release / "cluster.tar.gz") as archive:
         archive.extractall(directory, filter="data")
     cluster = Cluster(binary, directory)
     try:
