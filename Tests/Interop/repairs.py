@@ -42,8 +42,8 @@ soak_only = pytest.mark.skipif(not IS_WHOLE_MATRIX, reason="needs REPAIR_MATRIX=
 class RepairCluster(Cluster):
     """Three servers. Their keys in `servers` are their first numbers, which a rejoin changes."""
 
-    def __init__(self, binary: pathlib.Path, directory: pathlib.Path) -> None:
-        super().__init__(binary, directory)
+    def __init__(self, binary: pathlib.Path, directory: pathlib.Path, count: int = 3) -> None:
+        super().__init__(binary, directory, count)
         self.binary = binary
         self.client = CLIENT
         self.chance = random.Random(os.environ.get("SEED", "1"))
@@ -256,10 +256,10 @@ class RepairCluster(Cluster):
 
     # Committed offsets
 
-    def commit(self, log: Log, partitions: int = 1, size: int = 10) -> None:
-        """Commits offsets of a new group whose facts are in this log."""
-        group = next(name for name in (f"group-{number}" for number in self.names)
-                     if crc32c(name.encode()) % len(GROUP_LOGS) == log.partition)
+    def commit(self, log: Log, partitions: int = 1, size: int = 10, group: str = "") -> str:
+        """Commits offsets of a group whose facts are in this log, by default a new one."""
+        group = group or next(name for name in (f"group-{number}" for number in self.names)
+                              if crc32c(name.encode()) % len(GROUP_LOGS) == log.partition)
         offsets = [(self.chance.randrange(1000), self.chance.randbytes(size // 2).hex())
                    for _ in range(partitions)]
         topic = OffsetCommitRequest.OffsetCommitRequestTopic
@@ -276,6 +276,7 @@ class RepairCluster(Cluster):
             return all(place.error_code == NONE for place in answer.topics[0].partitions)
         self.wait_for(lambda: [] if any(map(is_taken, self.running())) else [f"{log} is closed"])
         self.offsets[group] = offsets
+        return group
 
     def check_offsets(self) -> None:
         pending = set(self.offsets)
@@ -377,10 +378,10 @@ class RepairCluster(Cluster):
 
 
 @contextlib.contextmanager
-def temporary_cluster(binary: pathlib.Path, directory: pathlib.Path,
-                      session: pytest.Session) -> Iterator[RepairCluster]:
+def temporary_cluster(binary: pathlib.Path, directory: pathlib.Path, session: pytest.Session,
+                      kind: type[RepairCluster] = RepairCluster) -> Iterator[RepairCluster]:
     """A cluster whose files are removed in the end, unless a test has failed meanwhile."""
-    cluster = RepairCluster(binary, directory)
+    cluster = kind(binary, directory)
     failures = session.testsfailed
     try:
         yield cluster
