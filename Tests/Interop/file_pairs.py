@@ -109,36 +109,28 @@ class Harm(typing.NamedTuple):
     detail: str = ""
 
 
-def harm(kind: str, path: pathlib.Path, older: list[pathlib.Path], chance: random.Random) -> Harm:
+def harm(kind: str, path: pathlib.Path, older: dict[str, pathlib.Path],
+         chance: random.Random) -> Harm:
     """Harms a file or folder in one of the ways that change it. `older` has its earlier copies."""
-    older = [copy for copy in older if copy.exists()]
-    if path.is_dir():
-        name = chance.choice(["deleted", "emptied", *["older"][:len(older)]])
-        shutil.rmtree(path)
-        if name == "emptied":
-            path.mkdir()
-        elif name == "older":
-            shutil.copytree(copy := chance.choice(older), path)
-            return Harm(kind, path, name, str(copy))
-        return Harm(kind, path, name)
-
     # Zeros at the end are spare room.
-    data = path.read_bytes().rstrip(b"\0")
-    older = [copy for copy in older if copy.read_bytes().rstrip(b"\0") != data]
+    data = b"" if path.is_dir() else path.read_bytes().rstrip(b"\0")
+    images = [name for name, copy in older.items() if copy.is_dir()
+              or copy.exists() and copy.read_bytes().rstrip(b"\0") != data]
     name = chance.choice(["deleted", "emptied", *(["cut", "flipped"] if data else []),
-                          *(["older"] if older else [])])
+                          *(["older"] if images else [])])
     position, bit = int(chance.random() * len(data)), chance.randrange(8)
-    if name == "deleted":
-        path.unlink()
-    elif name == "older":
-        shutil.copyfile(copy := chance.choice(older), path)
-        return Harm(kind, path, name, str(copy))
-    elif name == "flipped":
+    if name == "flipped":
         flip_bit(path, position, bit)
         return Harm(kind, path, name, f"bit {bit} of byte {position} of {len(data)}")
-    elif name == "cut":
+    if name == "cut":
         os.truncate(path, position)
         return Harm(kind, path, name, f"to {position} bytes of {len(data)}")
-    else:
-        os.truncate(path, 0)
+    remove, create, copy = ((shutil.rmtree, path.mkdir, shutil.copytree) if path.is_dir()
+                            else (os.unlink, path.touch, shutil.copy))
+    remove(path)
+    if name == "older":
+        copy(older[image := chance.choice(images)], path)
+        return Harm(kind, path, name, f"from the image '{image}'")
+    if name == "emptied":
+        create()
     return Harm(kind, path, name)

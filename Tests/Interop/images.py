@@ -145,7 +145,7 @@ class Images:
         site.kill()
         cut = [self._cut_last_batch(data) for data in site.directories]
         self._take("killed")
-        return all(cut) and all(Verdict(server).is_sound for server in site.servers.values())
+        return all(cut) and all(Verdict(site.binary, data).is_sound for data in site.directories)
 
     def _cut_last_batch(self, data: pathlib.Path) -> bool:
         """Takes from the segments what a power cut may; returns whether there was anything."""

@@ -1,88 +1,98 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The allowed outcomes of a start with damaged files: the same content, or a helpful refusal."""
+"""The allowed outcomes of a start with damaged files: the same content, or a helpful refusal.
+
+The server's log omits repeated messages, so no check relies on a line for each partition.
+"""
 
 import pathlib
 import re
-from collections.abc import Iterable, Iterator
+import shutil
+from collections.abc import Collection, Iterable, Iterator
 
 from kafka.protocol.consumer import OffsetFetchRequest
 
-from damage import Log
+from clients import topics
+from damage import METADATA_LOG, Log
 from kafka_wire import NONE, Wire
+from repairs import SECONDS
 from server import Server
 from sites import Site, Standalone, Verdict, errors, launch
 
 REMEDY = re.compile(r"cordwood (debug|cluster) \w+|backup|docs/durability\.md")
 REJOIN = "requesting to rejoin"
+REPAIR = re.compile(r'"msg":"(?:rebuilding a replica|damaged records).*"partition":"([^"]+)"')
 
 
 def names_any(text: str, server: Server, paths: Iterable[pathlib.Path]) -> bool:
     """Whether a text names one of these files, or its folder: a lost file's name may be unknown."""
-    return any(str(path if path.parent in (server.data, server.data / "partitions")
-                   else path.parent) in text for path in paths)
+    def name(path: pathlib.Path) -> str:
+        relative = path.relative_to(server.data)
+        if len(relative.parts) > 1 and relative.parent.name != "partitions":
+            return f"/{relative.parent}"
+        return path.name if "." in path.name else f"/{relative}"
+    return any(name(path) in text for path in paths)
 
 
-def check_refusal(text: str, server: Server, paths: list[pathlib.Path]) -> None:
+def check_refused_start(server: Server, paths: list[pathlib.Path]) -> None:
+    text = "\n".join(errors(server))
+    assert server.process.returncode > 0, f"the server has crashed:\n{text}"
     assert names_any(text, server, paths), f"the refusal names no damaged file:\n{text}"
     assert REMEDY.search(text), f"the refusal names no remedy:\n{text}"
 
 
-def check_refused_start(server: Server, verdict: Verdict, paths: list[pathlib.Path]) -> None:
-    text = "\n".join(errors(server))
-    assert server.process.returncode > 0, f"the server has crashed:\n{text}"
-    check_refusal(text, server, paths)
-    assert not verdict.is_sound, f"debug verify accepts a directory that a start refuses:\n{text}"
-
-
 def check_standalone(site: Standalone, paths: list[pathlib.Path],
-                     excused: Iterable[Log] = ()) -> None:
+                     excused: Collection[Log] = ()) -> None:
     """Starts a standalone server with these damaged files. Excused logs may be silently older."""
     server = site.server
-    verdict = Verdict(server)
+    verdict = Verdict(server.binary, server.data)
     if not launch(server):
-        return check_refused_start(server, verdict, paths)
-    site.check_topics()
-    site.check_rules()
-    failures = []
+        check_refused_start(server, paths)
+        assert not verdict.is_sound, f"debug verify finds nothing, unlike a start: {errors(server)}"
+        return
+    if METADATA_LOG not in excused:
+        site.check_topics()
+        site.check_rules()
+    failures, refused = [], []
     for log in [*site.contents, *site.group_logs]:
+        folder = site.folder(log, server)
+        own = [path for path in paths if folder in (path, path.parent)
+               or "partitions" not in path.relative_to(server.data).parts]
         try:
-            check = _check_groups if log in site.group_logs else _check_partition
-            is_refused = check(site, log, paths, log in excused)
-            assert not is_refused or _is_found(site, server, log, verdict, paths), (
-                f"is refused, but debug verify says: {verdict.text}")
+            refuse = _refusal_of_groups if log in site.group_logs else _refusal_of_partition
+            if refusal := refuse(site, log, log in excused):
+                refused.append(log)
+                assert names_any(refusal, server, own), f"no damaged file is named: {refusal}"
+                assert folder in verdict.damaged or not verdict.is_sound and names_any(
+                    verdict.text, server, own), f"debug verify has not found this: {refusal}"
         except AssertionError as error:
-            failures.append(f"{log}: {error}")
+            failures.append(f"{log}: {str(error).splitlines()[0]}")
     assert not failures, "\n".join(failures)
-    # Damage that no reader meets is left to the scrubber.
-    site.wait_for(lambda: _unreported(site, server, verdict, paths))
-    if verdict.is_sound:
-        assert not errors(server) or names_any(verdict.text, server, paths), (
-            f"debug verify finds nothing, but the start reports: {errors(server)}")
+    if refused:
+        site.wait_for(lambda: [] if REMEDY.search(site.run("cluster", "status").stdout) else [
+            f"the status names no remedy for {refused[0]}"])
+    site.wait_for(lambda: _unreported(site, verdict, refused))
+    assert bool(errors(server) or refused) != verdict.is_sound, (
+        f"the start reports {errors(server)}, but debug verify says: {verdict.text}")
 
 
-def _check_partition(site: Standalone, log: Log, paths: list[pathlib.Path],
-                     is_excused: bool) -> bool:
-    """Returns whether the server refuses to read or to write the partition."""
+def _refusal_of_partition(site: Standalone, log: Log, is_excused: bool) -> str:
+    """Reads a partition and appends to it; returns the server's error, if there is one."""
     expected = site.contents[log]
     reading = site.read(site.server, [log])[log]
     assert not reading.invented(expected), f"returns other records: {reading.records}"
-    if is_excused and list(reading.differences(expected)):
-        return False
-    assert reading.start in (-1, expected.start), f"begins at {reading.start}, not {expected.start}"
     found = list(reading.differences(expected))
-    assert reading.error_code != NONE or not found or site.read_refusal(log), found
-    refusal = site.refusal_of(log)
+    if is_excused and found and reading.error_code == NONE:
+        return site.read_refusal(log)
+    assert reading.start in (-1, expected.start), f"begins at {reading.start}, not {expected.start}"
+    refusal = site.read_refusal(log)
     assert refusal or not found, found
-    if refusal:
-        check_refusal(refusal, site.server, paths)
-    return bool(refusal)
+    return refusal or site.write_refusal(log)
 
 
-def _check_groups(site: Standalone, log: Log, paths: list[pathlib.Path], is_excused: bool) -> bool:
-    """Returns whether the server refuses to tell the committed offsets."""
+def _refusal_of_groups(site: Standalone, log: Log, is_excused: bool) -> str:
+    """Compares the committed offsets; returns the server's error, if there is one."""
     def refusal() -> str:
-        return "\n".join(line for line in errors(site.server)
-                         if str(site.folder(log, site.server)) in line)
+        return "\n".join(line for line in errors(site.server) if "consumer groups" in line)
 
     def is_served() -> bool:
         with Wire(site.server) as wire:
@@ -90,40 +100,34 @@ def _check_groups(site: Standalone, log: Log, paths: list[pathlib.Path], is_excu
                 version=7, group_id=next(iter(site.offsets)), topics=None, require_stable=False))
         return answer.error_code == NONE
     site.wait_for(lambda: [] if is_served() or refusal() else ["the groups are not served"])
-    if is_served():
-        if not is_excused:
-            site.check_offsets()
-        return False
-    check_refusal(refusal(), site.server, paths)
-    return True
+    if not is_served():
+        return refusal()
+    if not is_excused:
+        site.check_offsets()
+    return ""
 
 
-def _is_found(site: Site, server: Server, log: Log, verdict: Verdict,
-              paths: list[pathlib.Path]) -> bool:
-    """Whether `debug verify` has found damage in a log, or in a file that all logs depend on."""
-    shared = [path for path in paths if "partitions" not in path.relative_to(server.data).parts]
-    return not verdict.is_sound and (
-        site.folder(log, server) in verdict.damaged
-        or names_any(verdict.text, server, [*shared, site.folder(log, server) / "file"]))
-
-
-def _unreported(site: Site, server: Server, verdict: Verdict,
-                paths: list[pathlib.Path]) -> Iterator[str]:
-    """The findings of `debug verify` that the server has not reported."""
-    text = "\n".join(errors(server))
-    if not verdict.is_sound and not text:
-        yield f"the server reports no error, but debug verify says: {verdict.text}"
+def _unreported(site: Standalone, verdict: Verdict, refused: list[Log]) -> Iterator[str]:
+    """The findings of `debug verify` that no reader has met, until the scrubber has."""
     for log in site.logs:
-        folder = site.folder(log, server)
-        if folder in verdict.damaged and str(folder) not in text and f'"{log}"' not in text:
-            yield f"the server does not report {log}, but debug verify says: {verdict.text}"
+        folder = site.folder(log, site.server)
+        if folder not in verdict.damaged or log in refused:
+            continue
+        if log in site.contents:
+            with site.connect() as client:
+                state = client.topics.DescribeTopic(topics.DescribeTopicRequest(name=log.topic),
+                                                    timeout=SECONDS).partitions[log.partition]
+            if state.damaged or state.state != "online":
+                continue
+        if str(folder) not in "\n".join(errors(site.server)):
+            yield f"the server does not report {log}: {verdict.about(folder)}"
 
 
 def check_member(site: Site, server: Server, paths: list[pathlib.Path], is_first: bool = False,
                  awaits_rejoin: bool = True) -> None:
     """Starts a member with these damaged files, before or after the servers that are not running.
 
-    A rejoin takes over 30 s and reads none of the old files. Without `awaits_rejoin`, the server's
+    A rejoin takes over 30 s and uses none of the old files. Without `awaits_rejoin`, the server's
     request for it counts as a refusal whose remedy is automatic."""
     def start_others() -> None:
         stopped = [other for other in site.others(server) if other not in site.running()]
@@ -132,28 +136,42 @@ def check_member(site: Site, server: Server, paths: list[pathlib.Path], is_first
         for other in stopped:
             other.wait_until_ready()
 
-    verdict = Verdict(server)
+    verdict = Verdict(server.binary, server.data)
+    folders = {str(log): site.folder(log, server) for log in site.logs}
     if not is_first:
         start_others()
     is_ready = launch(server, until=REJOIN)
-    if not is_ready and not server.is_running():
-        return check_refused_start(server, verdict, paths)
     if not is_ready:
         text = "\n".join(errors(server))
+        assert not verdict.is_sound, f"debug verify finds nothing, unlike a start:\n{text}"
+        if not server.is_running():
+            return check_refused_start(server, paths)
         assert names_any(text, server, paths), f"the server names no damaged file:\n{text}"
-        assert not verdict.is_sound, f"debug verify finds nothing, but the server says:\n{text}"
         if not awaits_rejoin:
             return None
     start_others()
     try:
         server.wait_until_ready()
-        if is_ready:
-            site.wait_for(lambda: _unreported(site, server, verdict, paths))
         site.wait_until_healthy()
     except AssertionError:
         if server.is_running():
             raise
         # Only the other servers can tell that an identity is outdated or wrong.
-        return check_refusal("\n".join(errors(server)), server, [server.data / "file", *paths])
+        return check_refused_start(server, paths)
+    if is_ready and not verdict.is_sound:
+        site.wait_for(lambda: _unrepaired(site, server))
+    # With an older journal, only the leader can tell that a log is incomplete.
+    if is_ready and server.data / "hardstate" not in paths:
+        unknown = {name for name in REPAIR.findall(server.log())
+                   if folders.get(name) and folders[name] not in verdict.damaged}
+        assert not unknown, f"debug verify has found nothing in the repaired logs {unknown}"
     site.check_leading(server)
-    site.stop_and_verify()
+    return site.stop_and_verify()
+
+
+def _unrepaired(site: Site, server: Server) -> list[str]:
+    """The damage that a running server still has. The scrubber finds what no reader meets."""
+    copy = site.snapshot(server, server.directory / "copy")
+    verdict = Verdict(server.binary, copy)
+    shutil.rmtree(copy)
+    return [] if verdict.is_sound else [verdict.text]

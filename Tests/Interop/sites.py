@@ -3,6 +3,7 @@
 
 import collections
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -14,7 +15,6 @@ from collections.abc import Iterable, Iterator
 import grpc
 import pytest
 from confluent_kafka import Producer
-from grpc_status import rpc_status
 
 import batches
 import content
@@ -32,15 +32,18 @@ COMPACTED = {"cleanup_policy": "compact", "min_cleanable_dirty_ratio": 0, "delet
 class Verdict:
     """The result of `debug verify` for a data directory."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, binary: pathlib.Path, data: pathlib.Path) -> None:
         result = subprocess.run(
-            [server.binary, "debug", "verify", server.data, "-o", "json"], text=True,
+            [binary, "debug", "verify", data, "-o", "json"], text=True,
             stdin=subprocess.DEVNULL, capture_output=True, timeout=SECONDS)
         assert result.returncode >= 0, f"debug verify has crashed:\n{result.stderr}"
         self.is_sound = result.returncode == 0
         self.text = result.stderr
         self.damaged = {pathlib.Path(row["log"]) for row in json.loads(result.stdout or "[]")
                         if row["state"] == "damaged"}
+
+    def about(self, folder: pathlib.Path) -> list[str]:
+        return [line for line in self.text.splitlines() if str(folder) in line]
 
 
 class Site(RepairCluster):
@@ -69,6 +72,8 @@ class Site(RepairCluster):
         """Copies a data directory as of one moment, also while its server runs."""
         server.process.send_signal(signal.SIGSTOP)
         try:
+            if server.is_running():
+                os.waitid(os.P_PID, server.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
             return shutil.copytree(server.data, target, ignore=shutil.ignore_patterns("admin"))
         finally:
             server.process.send_signal(signal.SIGCONT)
@@ -263,7 +268,9 @@ class Standalone(Site):
         return GROUP_LOGS[:1]
 
     def folder(self, log: Log, server: Server) -> pathlib.Path:
-        return server.data / "groups" if log in GROUP_LOGS else log.folder(server.data)
+        if log in self.contents:
+            return server.data / "partitions" / f"{log.topic_id}-{log.partition}"
+        return server.data / ("groups" if log in GROUP_LOGS else "meta")
 
     def lead(self, leaders: dict[Log, int]) -> None:
         pass
@@ -276,17 +283,15 @@ class Standalone(Site):
         return self._refusal(lambda client: client.read(
             log.topic, self.contents[log].start, log.partition))
 
-    def refusal_of(self, log: Log) -> str:
-        """Reads a partition and appends to it; returns the error of either, with its details."""
-        return self.read_refusal(log) or self._refusal(
-            lambda client: self.append(client, log, [(b"later", b"value")]))
+    def write_refusal(self, log: Log) -> str:
+        return self._refusal(lambda client: self.append(client, log, [(b"later", b"value")]))
 
     def _refusal(self, call) -> str:
         try:
             with self.connect() as client:
                 call(client)
         except grpc.RpcError as error:
-            return f"{error.details()} {rpc_status.from_call(error)}"
+            return error.details()
         return ""
 
 

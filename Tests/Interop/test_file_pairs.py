@@ -7,13 +7,12 @@ them, and SEED chooses the harms.
 
 import itertools
 import os
-import pathlib
 import random
 
 import pytest
 
 import file_pairs
-from file_pairs import FOLDER, MOMENTS, files_of, harm, partition_files, shared_files
+from file_pairs import MOMENTS, files_of, harm, partition_files, shared_files
 from images import Images
 from outcomes import check_member, check_standalone
 from repairs import IS_WHOLE_MATRIX, temporary_cluster
@@ -71,9 +70,9 @@ def damage(images, role, case):
         own = random.Random(f"{SEED} {role} {case.name} {owner} {kind}")
         path = paths[int(own.random() * len(paths))]
         relative = path.relative_to(server.data)
-        harms.append(harm(kind, path, [older / server.directory.name / relative
-                                       for older in image.older], own))
-        print(f"{moment}, {owner}: {kind} {harms[-1].name} {harms[-1].detail}: {relative}")
+        harms.append(harm(kind, path, {older.name: older / server.directory.name / relative
+                                       for older in image.older}, own))
+        print(f"{moment}, {owner}: {kind} ({path.name}) {harms[-1].name} {harms[-1].detail}")
     return server, harms
 
 
@@ -131,4 +130,4 @@ def test_each_file_has_a_kind(request, fixture):
     known = {path for kind, folder in kinds for path in files_of(kind, folder)}
     folders = {server.data, *(path for path in known if path.is_dir())}
     assert not {path for folder in folders for path in folder.iterdir()
-                if path.is_file() and path.suffix != ".new"} - known
+                if path.is_file() and path.suffix not in (".new", ".store")} - known

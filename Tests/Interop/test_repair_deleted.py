@@ -71,7 +71,7 @@ LOSSES = [lose_the_beginning, lose_the_beginning_after_a_trim]
 def test_the_files_of_a_follower_do_not_move_the_log_start(cluster, fault):
     follower = cluster.servers[3]
     paths = fault(cluster, follower)
-    is_found = not Verdict(follower).is_sound
+    is_found = not Verdict(cluster.binary, follower.data).is_sound
     check_member(cluster, follower, paths)
     assert follower.process.returncode == 0, "the server has not healed"
     assert is_found or fault not in LOSSES, "debug verify has found nothing"
