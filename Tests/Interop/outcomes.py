@@ -18,7 +18,7 @@ from repairs import SECONDS
 from server import Server
 from sites import Site, Standalone, Verdict, errors, launch
 
-REMEDY = re.compile(r"cordwood (debug|cluster) \w+|backup|docs/durability\.md")
+REMEDY = re.compile(r"cordwood (debug|cluster) \w+|backup|empty data directory|docs/durability\.md")
 REJOIN = "requesting to rejoin"
 REPAIR = re.compile(r'"msg":"(?:rebuilding a replica|damaged records).*"partition":"([^"]+)"')
 
@@ -109,7 +109,7 @@ def _refusal_of_groups(site: Standalone, log: Log, is_excused: bool) -> str:
 
 def _unreported(site: Standalone, verdict: Verdict, refused: list[Log]) -> Iterator[str]:
     """The findings of `debug verify` that no reader has met, until the scrubber has."""
-    for log in site.logs:
+    for log in site.all_logs:
         folder = site.folder(log, site.server)
         if folder not in verdict.damaged or log in refused:
             continue
@@ -137,7 +137,6 @@ def check_member(site: Site, server: Server, paths: list[pathlib.Path], is_first
             other.wait_until_ready()
 
     verdict = Verdict(server.binary, server.data)
-    folders = {str(log): site.folder(log, server) for log in site.logs}
     if not is_first:
         start_others()
     is_ready = launch(server, until=REJOIN)
@@ -162,8 +161,9 @@ def check_member(site: Site, server: Server, paths: list[pathlib.Path], is_first
         site.wait_for(lambda: _unrepaired(site, server))
     # With an older journal, only the leader can tell that a log is incomplete.
     if is_ready and server.data / "hardstate" not in paths:
-        unknown = {name for name in REPAIR.findall(server.log())
-                   if folders.get(name) and folders[name] not in verdict.damaged}
+        repaired = REPAIR.findall(server.log())
+        unknown = [str(log) for log in site.all_logs
+                   if str(log) in repaired and site.folder(log, server) not in verdict.damaged]
         assert not unknown, f"debug verify has found nothing in the repaired logs {unknown}"
     site.check_leading(server)
     return site.stop_and_verify()

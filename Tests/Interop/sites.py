@@ -18,7 +18,7 @@ from confluent_kafka import Producer
 
 import batches
 import content
-from clients import topics
+from clients import clusters, topics
 from content import Content, Record
 from damage import GROUP_LOGS, METADATA_LOG, Log
 from kafka_wire import NONE
@@ -61,6 +61,15 @@ class Site(RepairCluster):
     @property
     def group_logs(self) -> list[Log]:
         return GROUP_LOGS
+
+    @property
+    def all_logs(self) -> list[Log]:
+        return [METADATA_LOG, *self.group_logs, *self.contents]
+
+    @property
+    def logs(self) -> list[Log]:
+        """The logs whose files can be compared: each replica compacts its log by itself."""
+        return [log for log in self.all_logs if not self.contents.get(log, Content()).is_compacted]
 
     def folder(self, log: Log, server: Server) -> pathlib.Path:
         return log.folder(server.data)
@@ -204,10 +213,15 @@ class Site(RepairCluster):
                         for log, expected in self.contents.items()
                         if ends.get((log.topic_id, log.partition), 0) < expected.end)
 
-    def wait_until_equal(self, logs: Iterable[Log]) -> None:
-        # Each replica compacts its own log, so only `check_records` can compare these.
-        super().wait_until_equal(
-            log for log in logs if not self.contents.get(log, Content()).is_compacted)
+    def wait_until_healthy(self) -> None:
+        """Unlike `cluster status --wait` alone, this fails as soon as a server ends."""
+        def obstacles() -> list[str]:
+            with self.connect() as client:
+                status = client.cluster.GetClusterStatus(
+                    clusters.GetClusterStatusRequest(), timeout=SECONDS)
+            return [] if status.healthy else ["the cluster is not healthy"]
+        self.wait_for(obstacles)
+        super().wait_until_healthy()
 
     def check_records(self, logs: Iterable[Log]) -> None:
         """Waits until each running server has the bounds and the records of these logs."""
@@ -274,10 +288,6 @@ class Standalone(Site):
 
     def lead(self, leaders: dict[Log, int]) -> None:
         pass
-
-    @property
-    def logs(self) -> list[Log]:
-        return [METADATA_LOG, *self.group_logs, *self.contents]
 
     def read_refusal(self, log: Log) -> str:
         return self._refusal(lambda client: client.read(

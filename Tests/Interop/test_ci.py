@@ -87,6 +87,7 @@ def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, comman
 @pytest.mark.parametrize("command, expected", [
     ("run lint", ["tools", "lint"]), ("run chaos", ["tools", "build", "chaos"]),
     ("soak kubernetes", ["tools", "build", "kubernetes"]),
+    ("soak file-pairs", ["tools", "build", "file-pairs"]),
     ("soak gossip-figures", ["tools", "optimized-build", "gossip-figures"])])
 def test_a_named_stage_runs_with_its_prerequisites_only(ci, command, expected):
     status, lines, _ = ci(command)

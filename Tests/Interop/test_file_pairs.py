@@ -77,8 +77,21 @@ def damage(images, role, case):
 
 
 def unnoticeable(site, harms):
-    """The logs of a standalone server that are rolled back together with all their witnesses."""
-    return []
+    """The logs of a standalone server that are rolled back together with their only witness.
+
+    The witness is `hardstate`. A copy from the same run looks like the file itself, and so may one
+    that has lost its last records. It alone knows that a log had a longer end or a later start."""
+    if not any(found.kind == "hardstate" and found.name in ("older", "cut") for found in harms):
+        return []
+
+    def is_rolled_back(log, found):
+        folder, kind = site.folder(log, site.server), found.kind.rpartition("/")[2]
+        if found.kind.startswith("wal/"):
+            return log in site.contents
+        return folder in (found.path, found.path.parent) and (
+            kind == "newest store" or kind == "folder" and found.name == "older"
+            or kind == "checkpoint" and log.topic == "trimmed")
+    return [log for log in site.all_logs if any(is_rolled_back(log, found) for found in harms)]
 
 
 @pytest.mark.parametrize("role, case", cases("standalone"))
