@@ -52,24 +52,26 @@ def check_standalone(site: Standalone, paths: list[pathlib.Path],
     if METADATA_LOG not in excused:
         site.check_topics()
         site.check_rules()
-    failures, refused = [], []
+    failures, refused = [], {}
     for log in [*site.contents, *site.group_logs]:
         folder = site.folder(log, server)
         own = [path for path in paths if folder in (path, path.parent)
                or "partitions" not in path.relative_to(server.data).parts]
+        # With an older write-ahead log, only the store shows that records are missing.
+        own += [folder for path in paths if path.is_relative_to(server.data / "wal")]
         try:
             refuse = _refusal_of_groups if log in site.group_logs else _refusal_of_partition
             if refusal := refuse(site, log, log in excused):
-                refused.append(log)
+                refused[log] = refusal
                 assert names_any(refusal, server, own), f"no damaged file is named: {refusal}"
                 assert folder in verdict.damaged or not verdict.is_sound and names_any(
                     verdict.text, server, own), f"debug verify has not found this: {refusal}"
         except AssertionError as error:
             failures.append(f"{log}: {str(error).splitlines()[0]}")
     assert not failures, "\n".join(failures)
-    if refused:
+    if unadvised := [log for log, text in refused.items() if not REMEDY.search(text)]:
         site.wait_for(lambda: [] if REMEDY.search(site.run("cluster", "status").stdout) else [
-            f"the status names no remedy for {refused[0]}"])
+            f"neither its error nor the status names a remedy for {unadvised[0]}"])
     site.wait_for(lambda: _unreported(site, verdict, refused))
     assert bool(errors(server) or refused) != verdict.is_sound, (
         f"the start reports {errors(server)}, but debug verify says: {verdict.text}")
@@ -107,7 +109,7 @@ def _refusal_of_groups(site: Standalone, log: Log, is_excused: bool) -> str:
     return ""
 
 
-def _unreported(site: Standalone, verdict: Verdict, refused: list[Log]) -> Iterator[str]:
+def _unreported(site: Standalone, verdict: Verdict, refused: Collection[Log]) -> Iterator[str]:
     """The findings of `debug verify` that no reader has met, until the scrubber has."""
     for log in site.all_logs:
         folder = site.folder(log, site.server)
