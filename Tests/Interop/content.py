@@ -41,6 +41,12 @@ class Reading(Content):
     """The content of one replica, as far as it could be read. Unknown bounds are -1."""
 
     error_code: int = NONE
+    # The offset at which the server has returned no more records.
+    reached: int = -1
+
+    @property
+    def is_complete(self) -> bool:
+        return self.error_code == NONE and self.reached >= self.end
 
     def invented(self, expected: Content) -> list[int]:
         """The offsets of records that were aborted, or were not written."""
@@ -51,8 +57,8 @@ class Reading(Content):
         if (self.start, self.end) != (expected.start, expected.end):
             yield (f"has the offsets {self.start}..<{self.end}, "
                    f"not {expected.start}..<{expected.end}")
-        if self.error_code != NONE:
-            yield f"answers with error {self.error_code}"
+        if not self.is_complete:
+            yield f"is read up to offset {self.reached}, with error code {self.error_code}"
             return
         found, wanted = self.visible(), expected.visible()
         if lost := sorted(wanted.keys() - found.keys()):
@@ -75,9 +81,9 @@ def read(server: Server, expected: dict[Log, Content]) -> dict[Log, Reading]:
                     reading.error_code = row.error_code
                     if row.log_start_offset >= 0:
                         reading.start, reading.end = row.log_start_offset, row.high_watermark
-                    following = _add_committed(row, position, reading.records)
-                    if position < following < reading.end:
-                        positions[log] = following
+                    reading.reached = _add_committed(row, position, reading.records)
+                    if position < reading.reached < reading.end:
+                        positions[log] = reading.reached
     return readings
 
 

@@ -5,7 +5,9 @@ import copy
 import os
 import pathlib
 import shutil
+import struct
 import typing
+from collections.abc import Iterator
 
 from clients import access
 from damage import Log, Replica
@@ -15,6 +17,9 @@ from sites import COMPACTED, Site, Verdict
 
 # The attributes in which a site remembers what it has acknowledged.
 KNOWLEDGE = ("contents", "records", "offsets", "principals", "producer", "sequences")
+# Partition, topic id and durable end offset in a record of `hardstate`.
+JOURNAL_RECORD = struct.Struct(">8xI4x16s64xq24x")
+STANDALONE_GROUPS = (b"cordgrps".hex() + "0" * 16, 0)
 
 
 class Image(typing.NamedTuple):
@@ -52,12 +57,11 @@ class Images:
 
     def _take(self, name: str) -> None:
         site = self.site
-        self.images.pop(name, None)
         folder = site.servers[1].directory.with_name(name)
         shutil.rmtree(folder, ignore_errors=True)
         for server in site.servers.values():
             site.snapshot(server, folder / server.directory.name)
-        knowledge = copy.deepcopy({name: getattr(site, name) for name in KNOWLEDGE})
+        knowledge = copy.deepcopy({key: getattr(site, key) for key in KNOWLEDGE})
         older = [image.folder for image in self.images.values()]
         self.images[name] = Image(folder, knowledge, older)
 
@@ -136,16 +140,31 @@ class Images:
         """Takes the image `killed`; returns whether its last records need the write-ahead log."""
         site = self.site
         self.restore("stopped")
+        for name in ("restarted", "killed"):
+            self.images.pop(name, None)
         self._start()
         site.append_to_all()
         self._take("restarted")
         site.append_to_all()
         site.check_records(site.contents)
-        site.wait_for(site.unrecorded_ends)
+        site.wait_for(self._unrecorded_ends)
         site.kill()
         cut = [self._cut_last_batch(data) for data in site.directories]
         self._take("killed")
         return all(cut) and all(Verdict(site.binary, data).is_sound for data in site.directories)
+
+    def _unrecorded_ends(self) -> Iterator[str]:
+        """The logs whose end is not in a journal yet, so that its loss could not be noticed."""
+        site = self.site
+        for server in site.running():
+            journal = (server.data / "hardstate").read_bytes()
+            ends = {(topic.hex(), partition): end for partition, topic, end
+                    in JOURNAL_RECORD.iter_unpack(journal[:len(journal) // 128 * 128])}
+            for log in [*site.contents, *site.group_logs]:
+                folder = site.folder(log, server)
+                key = STANDALONE_GROUPS if folder.name == "groups" else log[1:]
+                if ends.get(key, 0) < Replica(folder).batches()[-1].end_offset:
+                    yield f"the journal of {server.directory.name} lacks the end of {log}"
 
     def _cut_last_batch(self, data: pathlib.Path) -> bool:
         """Takes from the segments what a power cut may; returns whether there was anything."""

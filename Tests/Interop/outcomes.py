@@ -73,8 +73,11 @@ def check_standalone(site: Standalone, paths: list[pathlib.Path],
         site.wait_for(lambda: [] if REMEDY.search(site.run("cluster", "status").stdout) else [
             f"neither its error nor the status names a remedy for {unadvised[0]}"])
     site.wait_for(lambda: _unreported(site, verdict, refused))
-    assert bool(errors(server) or refused) != verdict.is_sound, (
-        f"the start reports {errors(server)}, but debug verify says: {verdict.text}")
+    if verdict.is_sound:
+        assert not errors(server), f"debug verify finds nothing, unlike a start: {errors(server)}"
+    else:
+        site.wait_for(lambda: [] if refused or errors(server) else [
+            f"the server finds nothing, unlike debug verify: {verdict.text}"])
 
 
 def _refusal_of_partition(site: Standalone, log: Log, is_excused: bool) -> str:

@@ -8,7 +8,6 @@ import pathlib
 import re
 import shutil
 import signal
-import struct
 import subprocess
 from collections.abc import Iterable, Iterator
 
@@ -21,7 +20,6 @@ import content
 from clients import clusters, topics
 from content import Content, Record
 from damage import GROUP_LOGS, METADATA_LOG, Log
-from kafka_wire import NONE
 from repairs import CLIENT, SECONDS, RepairCluster, temporary_cluster
 from server import READY, Server, eventually
 from transaction_wire import settle
@@ -185,7 +183,7 @@ class Site(RepairCluster):
         def obstacles() -> Iterator[str]:
             for server in self.running():
                 for log, reading in self.read(server, logs).items():
-                    if reading.error_code or key in dict(reading.records.values()):
+                    if not reading.is_complete or key in dict(reading.records.values()):
                         yield f"{server.directory.name} has not purged {log}"
         self.put(logs, key, size=None)
         self.roll(logs)
@@ -194,24 +192,14 @@ class Site(RepairCluster):
 
     def append_to_all(self) -> None:
         self.add_rules()
-        self.put(self.contents, b"later")
         for log in self.group_logs:
             self.commit(log)
+        self.put(self.contents, b"later")
 
     # Comparisons
 
     def read(self, server: Server, logs: Iterable[Log]) -> dict[Log, content.Reading]:
         return content.read(server, {log: self.contents[log] for log in logs})
-
-    def unrecorded_ends(self) -> Iterator[str]:
-        """The logs whose end is not in a journal yet; a loss of their tail would go unnoticed."""
-        for server in self.running():
-            journal = (server.data / "hardstate").read_bytes()
-            ends = {(topic.hex(), partition): end for partition, topic, end
-                    in struct.iter_unpack(">8xI4x16s64xq24x", journal[:len(journal) // 128 * 128])}
-            yield from (f"the journal of {server.directory.name} lacks the end of {log}"
-                        for log, expected in self.contents.items()
-                        if ends.get((log.topic_id, log.partition), 0) < expected.end)
 
     def wait_until_healthy(self) -> None:
         """Unlike `cluster status --wait` alone, this fails as soon as a server ends."""
@@ -235,7 +223,7 @@ class Site(RepairCluster):
                     assert not reading.invented(expected), f"{place} has {reading.records}"
                     # A replica may be behind. It cannot recover from these differences.
                     assert reading.start <= expected.start, found
-                    assert not (found and reading.error_code == NONE and (
+                    assert not (found and reading.is_complete and (
                         reading.start, reading.end) == (expected.start, expected.end)), found
                     yield from found
                     if not found:
