@@ -103,15 +103,20 @@ def files_of(kind: str, folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 class Harm(typing.NamedTuple):
+    """The damage that was done to one file or folder."""
+
     kind: str
     path: pathlib.Path
     name: str
     detail: str = ""
+    is_from_last_run: bool = False
 
 
 def harm(kind: str, path: pathlib.Path, older: dict[str, pathlib.Path],
          chance: random.Random) -> Harm:
-    """Harms a file or folder in one of the ways that change it. `older` has its earlier copies."""
+    """Harms a file or folder in one of the ways that change it.
+
+    `older` has its earlier copies by their images. The last one is from the server's last run."""
     # Zeros at the end are spare room.
     data = b"" if path.is_dir() else path.read_bytes().rstrip(b"\0")
     images = [name for name, copy in older.items() if copy.is_dir()
@@ -130,7 +135,7 @@ def harm(kind: str, path: pathlib.Path, older: dict[str, pathlib.Path],
     remove(path)
     if name == "older":
         copy(older[image := chance.choice(images)], path)
-        return Harm(kind, path, name, f"from the image '{image}'")
+        return Harm(kind, path, name, f"from the image '{image}'", image == list(older)[-1])
     if name == "emptied":
         create()
     return Harm(kind, path, name)

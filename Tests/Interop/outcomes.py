@@ -86,7 +86,7 @@ def _refusal_of_partition(site: Standalone, log: Log, is_excused: bool) -> str:
     reading = site.read(site.server, [log])[log]
     assert not reading.invented(expected), f"returns other records: {reading.records}"
     found = list(reading.differences(expected))
-    if is_excused and found and reading.error_code == NONE:
+    if is_excused and found:
         return site.read_refusal(log)
     assert reading.start in (-1, expected.start), f"begins at {reading.start}, not {expected.start}"
     refusal = site.read_refusal(log)

@@ -76,12 +76,19 @@ def damage(images, role, case):
     return server, harms
 
 
+def suspects(server, harms):
+    """The files that a refusal may name. An older `hardstate` may expect a write-ahead log."""
+    expected = [server.data / "wal/manifest" for found in harms
+                if (found.kind, found.name) == ("hardstate", "older")]
+    return [found.path for found in harms] + expected
+
+
 def unnoticeable(site, harms):
     """The logs of a standalone server that are rolled back together with their only witness.
 
-    The witness is `hardstate`. A copy from the same run looks like the file itself, and so may one
-    that has lost its last records. It alone knows that a log had a longer end or a later start."""
-    if not any(found.kind == "hardstate" and found.name in ("older", "cut") for found in harms):
+    Only `hardstate` knows that a log had a later end or start, and a copy of it from the server's
+    last run looks like the file itself."""
+    if not any(found.kind == "hardstate" and found.is_from_last_run for found in harms):
         return []
 
     def is_rolled_back(log, found):
@@ -96,15 +103,14 @@ def unnoticeable(site, harms):
 
 @pytest.mark.parametrize("role, case", cases("standalone"))
 def test_a_standalone_server_keeps_its_content_or_refuses(standalone, role, case):
-    _, harms = damage(standalone, role, case)
-    site = standalone.site
-    check_standalone(site, [found.path for found in harms], unnoticeable(site, harms))
+    server, harms = damage(standalone, role, case)
+    check_standalone(standalone.site, suspects(server, harms), unnoticeable(standalone.site, harms))
 
 
 @pytest.mark.parametrize("role, case", cases("follower", "leader"))
 def test_a_member_keeps_the_content_of_its_cluster_or_refuses(cluster, role, case):
     server, harms = damage(cluster, role, case)
-    check_member(cluster.site, server, [found.path for found in harms], is_first=role == "leader",
+    check_member(cluster.site, server, suspects(server, harms), is_first=role == "leader",
                  awaits_rejoin=bool(case.partitions))
 
 
