@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A lost file is not taken for a deletion, and an old file does not undo one."""
 
-import os
 import shutil
 
 import pytest
 
-from damage import Replica
 from outcomes import check_member, check_standalone
 from repairs import halt, soak_only
 from sites import COMPACTED, Verdict, cluster, standalone  # noqa: F401
@@ -86,40 +84,39 @@ def test_the_files_of_a_standalone_server_do_not_move_the_log_start(standalone, 
         standalone.server.stop()
 
 
-def restore_the_snapshot(cluster, follower, log, snapshot):
+def restore_the_snapshot(follower, log, snapshot):
     shutil.rmtree(follower.data)
     snapshot.rename(follower.data)
 
 
-def restore_the_log_and_the_journal(cluster, follower, log, snapshot):
-    shutil.rmtree(folder := log.folder(follower.data))
-    log.folder(snapshot).rename(folder)
-    (snapshot / "hardstate").rename(follower.data / "hardstate")
-
-
-def lose_the_tail(cluster, follower, log, snapshot):
+def lose_the_tail(follower, log, snapshot):
     """The log ends before the tombstone, and the journal knows that it was longer."""
     shutil.rmtree(folder := log.folder(follower.data))
     log.folder(snapshot).rename(folder)
-    last = Replica(folder).batches()[-1]
-    os.truncate(last.store, last.position)
+
+
+def lose_the_tail_and_its_witnesses(follower, log, snapshot):
+    lose_the_tail(follower, log, snapshot)
+    (snapshot / "hardstate").rename(follower.data / "hardstate")
+    shutil.rmtree(follower.data / "wal", ignore_errors=True)
+    if (snapshot / "wal").exists():
+        (snapshot / "wal").rename(follower.data / "wal")
 
 
 @pytest.mark.parametrize("fault", [
-    restore_the_snapshot, lose_the_tail,
-    pytest.param(restore_the_log_and_the_journal, marks=soak_only)])
+    restore_the_snapshot, lose_the_tail_and_its_witnesses,
+    pytest.param(lose_the_tail, marks=soak_only)])
 def test_a_key_stays_deleted_when_a_follower_falls_behind_its_purged_tombstone(cluster, fault):
     follower = cluster.servers[3]
     [log] = logs = cluster.topic("table", **COMPACTED)
     cluster.lead({log: 1})
     cluster.put(logs, b"kept", b"deleted")
-    cluster.put(logs, b"last")
     cluster.check_records(logs)
     snapshot = cluster.snapshot(follower, follower.directory / "snapshot")
     cluster.purge(logs, b"deleted")
 
     halt(follower, "killed")
-    fault(cluster, follower, log, snapshot)
+    fault(follower, log, snapshot)
     follower.start()
     cluster.wait_until_healthy()
     cluster.check_leading(follower)
