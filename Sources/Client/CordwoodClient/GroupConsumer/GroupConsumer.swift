@@ -41,16 +41,18 @@ public struct GroupConsumer: Sendable, AsyncSequence {
     ///   iteration can continue, and reports them.
     public func commit() async throws(CordwoodError) {
         offsets.state.update { $0.finishBatch() }
-        try await offsets.commit { $0.processed }
+        try await offsets.commit { $0.commitProcessed() }
     }
 
     /// Commits, for each partition, the offset of the next record to consume.
     ///
-    /// This does not move the member's own position.
+    /// This does not move the member's own position. Once retention has reset that position, a lower offset
+    /// is committed as the offset of the reset.
     ///
     /// - Throws: ``CordwoodError/Code/memberFenced`` if the member does not own all the partitions.
     public func commit(_ next: [GroupPartition: Offset]) async throws(CordwoodError) {
-        try await offsets.commit { _ in next }
+        let grants = offsets.state.read { $0.ownership.grants }
+        try await offsets.commit { $0.commit(next, under: grants) }
     }
 
     /// Creates an iterator; all iterators of a consumer share its events.

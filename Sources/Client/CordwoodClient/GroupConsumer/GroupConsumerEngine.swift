@@ -59,7 +59,9 @@ struct GroupConsumerEngine: Sendable {
         }
         var commitError: CordwoodError?
         do throws(CordwoodError) {
-            if options.autoCommitInterval != nil { try await offsets.commit { $0.processed } }
+            if options.autoCommitInterval != nil {
+                try await offsets.commit { $0.commitProcessed() }
+            }
         } catch {
             if error.code != .memberFenced { commitError = error }
         }

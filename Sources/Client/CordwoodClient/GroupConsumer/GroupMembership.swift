@@ -57,6 +57,7 @@ struct GroupMembership: Sendable {
     private(set) var processed: [GroupPartition: Offset] = [:]
     /// The end of the batch that the application is working on.
     private var delivered: (partition: GroupPartition, end: Offset)?
+    private var floors = CommitFloors()
     private var epoch: Int32 = 0
     private var hasNews = true
     private let options: GroupConsumerOptions
@@ -101,7 +102,7 @@ struct GroupMembership: Sendable {
             isRevoking: !isConfirmed || sent.owned.contains { response.assignment[$0] == nil })
         self.lease = lease
         interval = min(response.interval, lease.waitMax)
-        queue.apply(ownership.assign(response.assignment))
+        apply(ownership.assign(response.assignment))
         hasNews = hasNews || ownership.owned != sent.owned
     }
 
@@ -144,6 +145,11 @@ struct GroupMembership: Sendable {
         fail(CordwoodError(.closed, "the consumer has left its group"))
     }
 
+    private mutating func apply(_ change: PartitionOwnership.Change) {
+        queue.apply(change)
+        floors.keep(only: ownership.grants)
+    }
+
     private mutating func endSession() -> [GroupPartition] {
         queue.apply(.init(stopped: Set(ownership.grants.keys)))
         session += 1
@@ -168,7 +174,7 @@ struct GroupMembership: Sendable {
         if phase == .lossAnnounced { phase = .active }
         if !ownership.releasing.isEmpty {
             for partition in ownership.releasing { processed[partition] = nil }
-            queue.apply(ownership.release())
+            apply(ownership.release())
             hasNews = true
         }
         expire(at: now)
@@ -188,8 +194,12 @@ struct GroupMembership: Sendable {
         return nil
     }
 
-    /// Forgets the uncommitted offsets of a partition whose log has become shorter.
-    mutating func discardProgress(of partition: GroupPartition) {
+    /// Notes that a position outside of its log moves to another offset.
+    mutating func reset(_ partition: GroupPartition, from old: Offset, to new: FetchQueue.Cursor) {
+        guard ownership.grants[partition] == new.grant, let next = new.next else { return }
+        guard next < old else { return floors.noteLogStart(next, under: new.grant) }
+        // The log has become shorter, so the earlier offsets mean nothing.
+        floors.remove(new.grant)
         queue.discardEntries(of: [partition])
         processed[partition] = nil
         if delivered?.partition == partition { delivered = nil }
@@ -200,18 +210,39 @@ struct GroupMembership: Sendable {
         if let batch = delivered.take() { processed[batch.partition] = batch.end }
     }
 
+    /// Returns the commit of the processed batches.
+    func commitProcessed() -> Result<Commit, CordwoodError> { commit(notBehindCommits(processed)) }
+
+    /// Raises offsets that the application has not named to those that the member has committed.
+    func notBehindCommits(_ offsets: [GroupPartition: Offset]) -> [GroupPartition: Offset] {
+        var raised = offsets
+        for (partition, offset) in offsets {
+            guard let grant = ownership.grants[partition] else { continue }
+            raised[partition] = max(offset, floors[grant].committed ?? offset)
+        }
+        return raised
+    }
+
     /// Returns the commit of offsets, or why the member must not commit them.
-    func commit(_ offsets: [GroupPartition: Offset]) -> Result<Commit, CordwoodError> {
+    ///
+    /// - Parameter grants: The member's partitions when the commit was requested, if that was earlier.
+    ///   Another member may have had one of them since.
+    func commit(
+        _ offsets: [GroupPartition: Offset],
+        under grants: [GroupPartition: PartitionOwnership.Grant]? = nil
+    ) -> Result<Commit, CordwoodError> {
         if case .lost = phase { return .failure(Self.sessionEnded) }
         if phase == .lossAnnounced { return .failure(Self.sessionEnded) }
         if phase == .leaving || phase == .left, let failure { return .failure(failure) }
         var identified: [PartitionID: Offset] = [:]
         for (partition, offset) in offsets {
-            guard let grant = ownership.grants[partition] else {
+            guard let grant = ownership.grants[partition],
+                grants == nil || grants?[partition] == grant
+            else {
                 let name = "partition \(partition.partition) of \(partition.topic)"
                 return .failure(CordwoodError(.memberFenced, "the member does not own \(name)"))
             }
-            identified[grant.id] = offset
+            identified[grant.id] = max(offset, floors[grant].logStart ?? offset)
         }
         return .success(Commit(epoch: epoch, offsets: identified, session: session))
     }
@@ -220,6 +251,9 @@ struct GroupMembership: Sendable {
     mutating func didCommit(_ commit: Commit, exceptTopicIDs unknown: Set<String>) {
         guard commit.session == session else { return }
         let grants = ownership.grants
+        for grant in grants.values where !unknown.contains(grant.id.topicID) {
+            if let offset = commit.offsets[grant.id] { floors.noteCommit(offset, under: grant) }
+        }
         processed = processed.filter { partition, offset in
             guard let id = grants[partition]?.id, let committed = commit.offsets[id] else {
                 return true

@@ -6,28 +6,34 @@ internal import Records
 
 /// Commits and fetches a member's offsets at the coordinator.
 struct MemberOffsets: Sendable {
-    typealias Selection = @Sendable (GroupMembership) -> [GroupPartition: Offset]
+    typealias Selection =
+        @Sendable (GroupMembership) -> Result<GroupMembership.Commit, CordwoodError>
 
     let group: String
     let memberID: String
     let state: Monitor<GroupMembership>
     let client: CordwoodClient
-    /// Commits run one at a time, so that an earlier one cannot overwrite a later one.
-    let isCommitting = Monitor(false)
+    /// The numbers of the unfinished commits, which run in order so that none overwrites a later one.
+    let turns = Monitor<[Int]>([])
 
     /// Commits the selected offsets, with retries while the session lasts.
     ///
     /// After cancellation it continues for one request timeout, so that cleanup code can commit.
     func commit(_ select: @escaping Selection) async throws(CordwoodError) {
+        let turn = turns.update { turns -> Int in
+            let next = (turns.last ?? 0) + 1
+            turns.append(next)
+            return next
+        }
+        defer { turns.update { $0.removeAll { $0 == turn } } }
         let failure = await Cancellation.delayed(by: client.configuration.requestTimeout) {
             () -> CordwoodError? in
-            while isCommitting.update({ exchange(&$0, with: true) }) {
-                if Task.isCancelled { return CordwoodError(.cancelled, "the commit was cancelled") }
-                await isCommitting.wait { !$0 }
+            await turns.wait { $0.first == turn }
+            guard turns.read({ $0.first == turn }) else {
+                return CordwoodError(.cancelled, "the commit was cancelled")
             }
-            defer { isCommitting.update { $0 = false } }
             do throws(CordwoodError) {
-                try await send(state.read { $0.commit(select($0)) }.get())
+                try await send(state.read(select).get())
                 return nil
             } catch {
                 return error
@@ -40,7 +46,7 @@ struct MemberOffsets: Sendable {
     func autoCommit() async {
         guard state.read({ !$0.processed.isEmpty }) else { return }
         do throws(CordwoodError) {
-            try await commit { $0.processed }
+            try await commit { $0.commitProcessed() }
         } catch {
             client.logger.warning(
                 "automatic offset commit failed",

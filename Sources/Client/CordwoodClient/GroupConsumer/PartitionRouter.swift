@@ -196,7 +196,7 @@ struct PartitionRouter: Sendable {
     private func commit(_ chosen: Cursors, replacing cursors: Cursors) async throws(CordwoodError) {
         for (name, cursor) in chosen {
             guard let old = cursors[name]?.next, let new = cursor.next else { continue }
-            if new < old { state.update { $0.discardProgress(of: name) } }
+            state.update { $0.reset(name, from: old, to: cursor) }
             client.logger.warning(
                 "offset out of range, resetting the position",
                 metadata: [
@@ -205,7 +205,11 @@ struct PartitionRouter: Sendable {
                 ])
         }
         try await offsets.commit { member in
-            chosen.filter { member.ownership.grants[$0] == $1.grant }.compactMapValues(\.next)
+            let owned = chosen.filter { member.ownership.grants[$0] == $1.grant }
+                .compactMapValues(\.next)
+            // Only the reset into a log that has become shorter may undo a commit.
+            let rewound = owned.filter { $1 < (cursors[$0]?.next ?? $1) }
+            return member.commit(member.notBehindCommits(owned).merging(rewound) { $1 })
         }
     }
 }

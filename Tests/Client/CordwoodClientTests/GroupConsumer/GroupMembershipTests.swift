@@ -219,4 +219,33 @@ struct GroupMembershipTests {
             #expect(member.state.phase == .left)
         }
     }
+
+    @Test("a commit that has waited is refused if its partition has had another owner since")
+    func commitOfEarlierOwnership() {
+        let member = Member()
+        let earlier = member.state.ownership.grants
+        member.exchange([0])
+        #expect(member.next() == .revoked([one]))
+        _ = member.next()
+        member.exchange([0, 1])
+        #expect(member.canCommit(one))
+        #expect((try? member.state.commit([one: 1], under: earlier).get()) == nil)
+        #expect((try? member.state.commit([zero: 1], under: earlier).get()) != nil)
+    }
+
+    @Test("a log that has become shorter voids the earlier resets and commits")
+    func shorterLog() throws {
+        let member = Member()
+        var cursor = try #require(member.state.queue.cursors[zero])
+        cursor.next = 50
+        member.state.reset(zero, from: 0, to: cursor)
+        let commit = try member.state.commit([zero: 1]).get()
+        #expect(Array(commit.offsets.values) == [50])
+        member.state.didCommit(commit, exceptTopicIDs: [])
+        cursor.next = 0
+        member.state.reset(zero, from: 50, to: cursor)
+        member.fetch(0, upTo: 3)
+        for _ in 0..<2 { _ = member.next() }
+        #expect(try Array(member.state.commitProcessed().get().offsets.values) == [3])
+    }
 }
