@@ -94,6 +94,7 @@ package final class ControlNode {
         leaders.register(in: &handlers)
         stopping.register(in: &handlers)
         recovery.register(in: &handlers)
+        rebuilds.register(in: &handlers)
         relay.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
 

@@ -27,6 +27,8 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case transactionSteps = 20
     case transactionStates = 21
     case stopPhase = 22
+    case stopPermit = 23
+    case files = 24
 }
 
 /// The request or the response of a call between servers.

@@ -3,13 +3,17 @@
 internal import ClusterCore
 internal import Faults
 internal import HostCore
+internal import Records
 internal import Replication
 
 /// Lets an unsound replica be stopped, and then copied anew, while its group can do without it.
 ///
-/// The group's leader says so: a majority of the voters is in sync without this server. The files are set
-/// aside only after the leader has also noticed the stop, so that two replicas that fail together do not
-/// count on each other. Those that still run take turns to stop, by the numbers of their servers.
+/// The replica stops with a permit of the group's leader, which gives no two that a majority depends on. The
+/// files are set aside only once the leader counts the replica as absent and a majority as in sync, so that
+/// two replicas that fail together do not count on each other.
+///
+/// A replica whose storage fails, or whose server runs an earlier release, stops without a permit. So while
+/// other servers report failures, each waits for its turn before it asks.
 ///
 /// Followers that lack an entry which their leader cannot read never get in sync. So an unsound leader that
 /// cannot commit stops once a majority is sound without it; that majority has every committed entry.
@@ -41,6 +45,14 @@ final class RebuildGate {
 
     init(_ context: ControlContext) { self.context = context }
 
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(StopPermitCall.self) { [context] call, _, completion in
+            context.ask(.permitStops(call.groups, on: call.server)) {
+                completion($0.map { StopPermitCall.Response(permits: $0.permits) })
+            }
+        }
+    }
+
     /// Asks the servers that may lead the groups; the replicas report again until they are rebuilt.
     func submit(_ replicas: [UnsoundReplica]) {
         let now = context.now.milliseconds
@@ -52,7 +64,7 @@ final class RebuildGate {
                 stalledSince: replica.stalledVoters.isEmpty ? nil : known?.stalledSince ?? now)
         }
         let blocking = replicas.filter(blocksItsGroup).map(\.group)
-        if !blocking.isEmpty { context.command(.stop(blocking)) }
+        if !blocking.isEmpty { context.command(.stopStalled(blocking)) }
         let servers = replicas.flatMap { replica -> [UInt32] in
             let servers =
                 context.state.placement(of: replica.group)?.replicas.map(\.server)
@@ -88,7 +100,7 @@ final class RebuildGate {
 
     private func decide(by report: ServerReport, of leader: UInt32) {
         let own = context.own
-        var (stopping, rebuilding): ([GroupID], [GroupID]) = ([], [])
+        var (stopping, rebuilding): ([StopPermit], [GroupID]) = ([], [])
         for leadership in report.leaderships {
             let group = GroupID(topic: leadership.topic, partition: Int(leadership.partition))
             guard let replica = unsound[group] else { continue }
@@ -99,18 +111,33 @@ final class RebuildGate {
                 let since = replica.since
                 let needed = voters.filter(\.isInSync).map(\.server) + [leader]
                 let wait = pause(of: group, since: since, relyingOn: needed.filter { $0 != own })
-                if context.now.milliseconds - since >= wait { stopping.append(group) }
+                guard context.now.milliseconds - since >= wait else { continue }
+                stopping.append(StopPermit(group: group, term: Term(leadership.term)))
             } else if leader != own,
                 !leadership.followers.contains(where: { $0.server == own && $0.isInSync })
             {
                 rebuilding.append(group)
             }
         }
-        if !stopping.isEmpty { context.command(.stop(stopping)) }
+        if !stopping.isEmpty { request(stopping, from: leader) }
         if !rebuilding.isEmpty { context.command(.rebuild(rebuilding)) }
     }
 
-    /// The time for which a replica keeps running, since the others may be about to stop too.
+    /// Asks a leader for permits, and stops the replicas that get one; the others ask again.
+    private func request(_ wanted: [StopPermit], from leader: UInt32) {
+        let call = StopPermitCall(server: context.own, groups: wanted.map(\.group))
+        context.call(leader, call) { [context] result in
+            let permits: [StopPermit] =
+                switch result {
+                case .success(let response): response.permits
+                // Earlier releases do not know the call, so their report has to do.
+                case .failure(let fault): fault.code == .invalidArgument ? wanted : []
+                }
+            if !permits.isEmpty { context.command(.stop(permits)) }
+        }
+    }
+
+    /// The time for which a replica keeps running, since the others may stop without a permit.
     ///
     /// Each is reported before it asks, so of two that are damaged together at least one sees the other.
     private func pause(of group: GroupID, since: Int64, relyingOn servers: [UInt32]) -> Int64 {

@@ -39,6 +39,7 @@ final class GroupSteward {
     private static let departurePause: Int64 = 5000
 
     private let node: ReplicaNode
+    private let permits: StopPermits
     /// Milliseconds between two transfers of one group.
     private let leaderPause: Int64
     private var charges: [GroupID: Charge] = [:]
@@ -55,8 +56,9 @@ final class GroupSteward {
     /// Whether this server is to give all its groups away.
     private var isLeaving: Bool { policy.map { !$0.eligible.contains(own) } ?? false }
 
-    init(_ node: ReplicaNode, leaderPause: Int64) {
+    init(_ node: ReplicaNode, permits: StopPermits, leaderPause: Int64) {
         self.node = node
+        self.permits = permits
         self.leaderPause = leaderPause
     }
 
@@ -183,11 +185,12 @@ final class GroupSteward {
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
     }
 
-    /// Whether a majority of some voters is in sync.
+    /// Whether a majority of some voters is in sync, and not about to stop.
     ///
     /// Otherwise a change to them stops the group, for good if one of them needs a leader to be rebuilt.
     private func canCommit(_ voters: [ReplicaID], _ leader: Replica) -> Bool {
-        let inSync = leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id]
+        let inSync = (leader.raft.followers.filter(\.isInSync).map(\.id) + [leader.id])
+            .filter { !permits.isHeld(by: $0, from: leader) }
         return 2 * voters.count(where: inSync.contains) > voters.count
     }
 

@@ -43,7 +43,9 @@ package enum HostCommand: Sendable {
     case clean(PlannedPass)
     case setCopyRate(bytesPerSecond: Int)
     /// Take replicas of a ``ReplicaReport/unsound(_:)`` out of their groups, which can do without them.
-    case stop([GroupID])
+    case stop([StopPermit])
+    /// Take unsound leaders out of their groups, if they still cannot commit.
+    case stopStalled([GroupID])
     /// Copy stopped replicas anew: their groups go on without them.
     case rebuild([GroupID])
     /// Check the files of a replica that could not be read.
@@ -52,7 +54,7 @@ package enum HostCommand: Sendable {
     /// Whether the command may pass earlier ones that wait for the disk.
     package var isUrgent: Bool {
         switch self {
-        case .peerFound, .peerLost, .peerClock, .stop, .rebuild, .check: true
+        case .peerFound, .peerLost, .peerClock, .stop, .stopStalled, .rebuild, .check: true
         case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,
             .setCopyRate:
             false
@@ -74,6 +76,8 @@ package enum HostRequest: Sendable {
     case transfer(GroupID, to: UInt32)
     /// Begin to transfer all leaderships; each group ends with a ``ReplicaReport/transferEnded(_:)``.
     case handOver
+    /// Tell which unsound replicas on a server may stop, of groups that are led here.
+    case permitStops([GroupID], on: UInt32)
 }
 
 /// The response to a ``HostRequest``; those of several hosts add up.
@@ -86,6 +90,7 @@ package struct HostResponse: Sendable {
     package var cleanings: [CleaningFacts] = []
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
+    package var permits: [StopPermit] = []
     /// An offset of the metadata log up to which a start after a crash applies all events.
     package var durableEventsEnd = Offset.zero
 
@@ -97,6 +102,7 @@ package struct HostResponse: Sendable {
         failures += other.failures
         cleanings += other.cleanings
         transfers += other.transfers
+        permits += other.permits
         durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)
     }
 }

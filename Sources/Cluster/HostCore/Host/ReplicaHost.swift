@@ -22,6 +22,7 @@ package final class ReplicaHost {
     /// The rounds in which coordinators are asked about old transactions.
     package var inquiries = InquirySchedule()
     private let steward: GroupSteward
+    private let stopPermits: StopPermits
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
     private var lost: Set<UInt32> = []
@@ -44,7 +45,8 @@ package final class ReplicaHost {
     package init(_ node: ReplicaNode, leaderPause: Int64) {
         self.node = node
         repairs = ReplicaRepairs(node)
-        steward = GroupSteward(node, leaderPause: leaderPause)
+        stopPermits = StopPermits(node)
+        steward = GroupSteward(node, permits: stopPermits, leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, steward: steward)
     }
 
@@ -127,7 +129,8 @@ package final class ReplicaHost {
         case .applyRetention(let expired): node.applyRetention(to: expired)
         case .clean(let pass): cleaner.confirm(pass)
         case .setCopyRate(let rate): node.setCopyRate(rate)
-        case .stop(let groups): repairs.stop(groups)
+        case .stop(let permits): repairs.stop(by: permits)
+        case .stopStalled(let groups): repairs.stopStalled(groups)
         case .rebuild(let groups): repairs.rebuild(groups)
         case .check(let group): repairs.suspect(group, store: nil)
         }
@@ -137,10 +140,11 @@ package final class ReplicaHost {
         var response = HostResponse()
         switch request {
         case .flush: break
-        case .listReplicas: response.replicas = node.sortedReplicas.map(RemainingReplica.init)
+        case .listReplicas:
+            response.replicas = node.sortedReplicas.map { RemainingReplica($0, of: node) }
         case .listLeaderships:
             response.leaderships = node.sortedReplicas.filter(\.isReady)
-                .map(ServerReport.Leadership.init)
+                .map { ServerReport.Leadership($0, stopPermits) }
             response.failures = repairs.failures
             response.cleanings = cleaner.facts
         case .findDurableEvents:
@@ -156,6 +160,8 @@ package final class ReplicaHost {
         case .handOver:
             response.transfers = steward.handOver()
             departing.formUnion(response.transfers)
+        case .permitStops(let groups, let server):
+            response.permits = groups.compactMap { stopPermits.grant($0, to: server) }
         }
         return response
     }
@@ -194,6 +200,7 @@ package final class ReplicaHost {
     /// - Returns: The replicas to which something has happened lately.
     package func tend() -> [Replica] {
         repairs.tend()
+        stopPermits.tend()
         for group in repairs.condemned { steward.noteUnsound(group) }
         return steward.tend(into: &reports)
     }
@@ -301,15 +308,19 @@ package final class ReplicaHost {
 }
 
 extension RemainingReplica {
-    fileprivate init(_ replica: Replica) {
+    fileprivate init(_ replica: Replica, of node: ReplicaNode) {
         var survivor = replica.raft.survivor
         if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }
-        self.init(group: replica.group, survivor: survivor, end: replica.log.nextOffset)
+        let earlier = replica.raft.isRebuilding ? node.journalRecord(of: replica.group) : nil
+        self.init(
+            group: replica.group, survivor: survivor,
+            end: max(replica.log.nextOffset, earlier?.durable.end ?? .zero))
     }
 }
 
 extension ServerReport.Leadership {
-    fileprivate init(_ replica: Replica) {
+    /// Shows a follower with a permit as out of sync, so that no server counts on it.
+    fileprivate init(_ replica: Replica, _ permits: StopPermits) {
         let commit = replica.raft.commit
         self.init(
             topic: replica.group.topic, partition: replica.group.partition,
@@ -317,7 +328,7 @@ extension ServerReport.Leadership {
             followers: replica.raft.followers.map { follower in
                 ServerReport.Follower(
                     server: follower.id.server, isVoter: replica.raft.hasSettledVote(follower.id),
-                    isInSync: follower.isInSync,
+                    isInSync: follower.isInSync && !permits.isHeld(by: follower.id, from: replica),
                     missingCount: commit.rawValue - min(commit, follower.match).rawValue)
             })
     }

@@ -5,6 +5,7 @@ package import CommitLog
 internal import Disk
 package import Faults
 internal import RaftCore
+internal import Records
 package import Replication
 
 /// Heals the replicas of a host from those on other servers.
@@ -18,7 +19,7 @@ package import Replication
 /// the opening fails
 /// ```
 ///
-/// The control plane allows the stop and the copy once the group has a majority without the replica. So a
+/// The group's leader allows the stop and the copy once the group has a majority without the replica. So a
 /// repair never takes more from a group than the damage has.
 package final class ReplicaRepairs {
     /// A replica that is not known to be sound.
@@ -195,8 +196,21 @@ package final class ReplicaRepairs {
 
     // MARK: Rebuilds
 
+    /// Stops the replicas whose permits are still valid.
+    func stop(by permits: [StopPermit]) {
+        let valid = permits.filter { permit in
+            node.replica(of: permit.group).map { $0.raft.term <= permit.term } ?? false
+        }
+        stop(valid.map(\.group))
+    }
+
+    /// Stops the leaders that still cannot commit.
+    func stopStalled(_ groups: [GroupID]) {
+        stop(groups.filter { state(of: $0)?.stalledVoters.isEmpty == false })
+    }
+
     /// Takes unsound replicas out of their groups; a leader among them names its successor.
-    func stop(_ groups: [GroupID]) {
+    private func stop(_ groups: [GroupID]) {
         for group in groups where cases[group]?.flaw != nil {
             guard let replica = node.replica(of: group) else { continue }
             node.fail(
@@ -236,11 +250,7 @@ package final class ReplicaRepairs {
 
     private func stalledVoters(of replica: Replica) -> [[UInt32]] {
         guard replica.raft.role == .leader else { return [] }
-        let members = replica.raft.configuration
-        let sets =
-            members.isJoint
-            ? [members.voters, members.outgoing]
-            : [members.voters.filter(replica.raft.hasSettledVote)]
+        let sets = replica.quorums
         let inSync = replica.raft.followers.filter(\.isInSync).map(\.id) + [replica.id]
         let canCommit = sets.allSatisfy { 2 * $0.count(where: inSync.contains) > $0.count }
         return canCommit ? [] : sets.map { $0.map(\.server) }

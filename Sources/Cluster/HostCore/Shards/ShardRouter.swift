@@ -41,7 +41,8 @@ package struct ShardRouter: Sendable {
         case .confirmGoals(let goals): split(goals, by: \.group).map { ($0, .confirmGoals($1)) }
         case .applyRetention(let expired):
             split(expired, by: \.group).map { ($0, .applyRetention($1)) }
-        case .stop(let groups): split(groups, by: \.self).map { ($0, .stop($1)) }
+        case .stop(let permits): split(permits, by: \.group).map { ($0, .stop($1)) }
+        case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
         case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .peerClock, .setCopyRate:
             (0..<count).map { ($0, command) }
@@ -56,6 +57,10 @@ package struct ShardRouter: Sendable {
         case .restore(let orders):
             (0..<count).map { owner in
                 (owner, .restore(orders.filter { shard(of: $0.group) == owner }))
+            }
+        case .permitStops(let groups, let server):
+            (0..<count).map { owner in
+                (owner, .permitStops(groups.filter { shard(of: $0) == owner }, on: server))
             }
         case .flush, .listReplicas, .listLeaderships, .handOver: (0..<count).map { ($0, request) }
         }

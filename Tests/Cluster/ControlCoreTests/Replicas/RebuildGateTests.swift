@@ -26,6 +26,10 @@ struct RebuildGateTests {
         var stalled: [[UInt32]] = []
         /// The servers that do not respond.
         var silent: Set<UInt32> = []
+        /// The leader's response to a request for a permit.
+        var permits: Result<[StopPermit], Fault> = .success([
+            StopPermit(group: .metadata, term: Term(1))
+        ])
         private let context: ControlContext
         private let gate: RebuildGate
 
@@ -62,8 +66,13 @@ struct RebuildGateTests {
                 where !silent.contains(server) {
                     context.complete(.called(ticket, .success(report(of: server).encoded)))
                 }
+                for case .call(1, .stopPermit, _, _, let ticket) in context.outputs {
+                    let response = permits.map { StopPermitCall.Response(permits: $0).encoded }
+                    context.complete(.called(ticket, response))
+                }
                 for case .replicas(.host(let command)) in context.outputs {
                     if case .stop = command { return (.stop, second) }
+                    if case .stopStalled = command { return (.stop, second) }
                     if case .rebuild = command { return (.rebuild, second) }
                 }
             }
@@ -93,6 +102,25 @@ struct RebuildGateTests {
     func alone() throws {
         let first = try #require(try Server(2, unsound: [2]).firstOrder(in: 0..<20))
         #expect(first == (.stop, 1))
+    }
+
+    @Test("stops no replica while the leader refuses or does not respond, and asks again")
+    func needsPermit() throws {
+        var server = try Server(2, unsound: [2])
+        let granted = server.permits
+        server.permits = .success([])
+        #expect(server.firstOrder(in: 0..<30) == nil)
+        server.permits = .failure(Fault(.deadlineExceeded, "no response"))
+        #expect(server.firstOrder(in: 30..<60) == nil)
+        server.permits = granted
+        #expect(server.firstOrder(in: 60..<61)?.order == .stop)
+    }
+
+    @Test("takes turns by the report of a leader of an earlier release")
+    func earlierLeader() throws {
+        var server = try Server(3, unsound: [2, 3])
+        server.permits = .failure(Fault(.invalidArgument, "unknown kind"))
+        #expect(try #require(server.firstOrder(in: 0..<20)) == (.stop, 8))
     }
 
     @Test("lets unsound replicas stop in turns, by the numbers of their servers")

@@ -36,7 +36,9 @@ struct ShardRouterTests {
 
     @Test("lead a command for groups to their shards, and one for the server to all")
     func commands() {
-        #expect(router.split(.stop([group(0), group(3)])).map(\.shard) == [1])
+        let permits = [0, 3].map { StopPermit(group: group($0), term: .zero) }
+        #expect(router.split(.stop(permits)).map(\.shard) == [1])
+        #expect(router.split(.stopStalled([group(0), group(3)])).map(\.shard) == [1])
         #expect(router.split(.check(group(1))).map(\.shard) == [2])
         #expect(router.split(.peerLost(2)).map(\.shard) == [0, 1, 2])
     }

@@ -58,7 +58,7 @@ struct PeerBytesTests {
         case .transactionStates: try checkTransactionStates()
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
-            .defaults, .leaders, .stopPhase:
+            .defaults, .leaders, .stopPhase, .stopPermit, .files:
             break
         }
     }

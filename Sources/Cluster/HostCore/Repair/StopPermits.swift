@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import RaftCore
+package import Records
+package import Replication
+
+/// A leader's permission for an unsound replica to stop; void once the replica knows a later term.
+package struct StopPermit: Sendable, Equatable {
+    package var group: GroupID
+    package var term: Term
+
+    package init(group: GroupID, term: Term) {
+        self.group = group
+        self.term = term
+    }
+}
+
+/// Decides, for the groups that are led here, which unsound replicas stop next.
+///
+/// Invariant: a majority of the voters is in sync and has no valid permit. A leader counts each holder as
+/// absent for the rest of its term, whether or not the permit has arrived. A later leader counts only
+/// replicas that have answered in its term, and so have voided their permits. No clock is involved.
+///
+/// A voter that does not use its permit would block the others, so the leader then ends its term.
+final class StopPermits {
+    /// The permits of one term.
+    private struct Issue {
+        let term: Term
+        /// For each holder's server, the time by which its replica should have stopped.
+        var deadlines: [UInt32: Int64] = [:]
+        var transferCount = 0
+    }
+
+    /// Milliseconds in which a permit is used and the leader notices the stop.
+    private static let patience: Int64 = 10_000
+
+    private let node: ReplicaNode
+    private var issues: [GroupID: Issue] = [:]
+
+    init(_ node: ReplicaNode) { self.node = node }
+
+    /// Whether a member of a leader's group may stop at any moment.
+    func isHeld(by member: ReplicaID, from leader: Replica) -> Bool {
+        guard let issue = issues[leader.group], issue.term == leader.raft.term else { return false }
+        return issue.deadlines[member.server] != nil
+    }
+
+    /// Lets the replica on a server stop, if its group is led here and can do without it.
+    func grant(_ group: GroupID, to server: UInt32) -> StopPermit? {
+        guard let leader = node.replica(of: group), leader.isReady else { return nil }
+        let raft = leader.raft
+        guard let member = raft.configuration.members.first(where: { $0.server == server }),
+            !raft.configuration.isVoter(member) || hasMajority(leader, without: member)
+        else { return nil }
+        if issues[group]?.term != raft.term { issues[group] = Issue(term: raft.term) }
+        if issues[group]?.deadlines[server] == nil {
+            issues[group]?.deadlines[server] = node.now.milliseconds + Self.patience
+        }
+        return StopPermit(group: group, term: raft.term)
+    }
+
+    private func hasMajority(_ leader: Replica, without member: ReplicaID) -> Bool {
+        let raft = leader.raft
+        // A rebuilt replica votes only after a heartbeat has told it the commit index.
+        let steady = raft.followers.filter {
+            $0.isInSync && $0.closeTicks >= raft.settings.electionTicks / 2
+        }
+        let staying = (steady.map(\.id) + [leader.id]).filter {
+            $0 != member && !isHeld(by: $0, from: leader)
+        }
+        return (leader.quorums + [raft.configuration.voters]).allSatisfy {
+            2 * $0.count(where: staying.contains) > $0.count
+        }
+    }
+
+    /// Ends the permits that were not used in time; the owner calls this once a second.
+    func tend() {
+        for (group, issue) in issues.sorted(by: { $0.key < $1.key }) {
+            guard let leader = node.replica(of: group), leader.raft.term == issue.term else {
+                issues[group] = nil
+                continue
+            }
+            for follower in leader.raft.followers where follower.isInSync {
+                guard let deadline = issue.deadlines[follower.id.server],
+                    node.now.milliseconds >= deadline
+                else { continue }
+                revoke(from: follower, by: leader)
+            }
+        }
+    }
+
+    private func revoke(from holder: FollowerReport, by leader: Replica) {
+        let group = leader.group
+        // No majority depends on a learner, and an only voter could not end its term.
+        guard holder.isVoter else {
+            issues[group]?.deadlines[holder.id.server] = nil
+            return
+        }
+        // The holder first: as a leader, it gets its permit without the network. It may be unable to lead.
+        let others = leader.raft.followers.filter { $0.isVoter && $0.isInSync }.map(\.id)
+        let heirs = [holder.id] + others.filter { $0 != holder.id }
+        let attempt = issues[group]?.transferCount ?? 0
+        issues[group]?.transferCount += 1
+        issues[group]?.deadlines[holder.id.server] = node.now.milliseconds + Self.patience
+        node.perform(.transfer(to: heirs[attempt % heirs.count]), of: group)
+    }
+}
+
+extension Replica {
+    /// The sets of voters of which this leader, or its successor, needs a majority.
+    var quorums: [[ReplicaID]] {
+        let members = raft.configuration
+        return members.isJoint
+            ? [members.voters, members.outgoing] : [members.voters.filter(raft.hasSettledVote)]
+    }
+}

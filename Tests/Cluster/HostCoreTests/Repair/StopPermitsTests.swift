@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Faults
+import RaftCore
+import Records
+import Replication
+import Testing
+
+@testable import HostCore
+
+@Suite("The permits for unsound replicas to stop")
+struct StopPermitsTests {
+    private let group = HostCluster.group
+
+    /// Server 1 leads, and some replicas have to be rebuilt.
+    private func cluster(unsound: [UInt32] = [2, 3]) throws -> HostCluster {
+        let cluster = try HostCluster(leaderPause: 3_600_000)
+        for server in unsound {
+            let replica = cluster.replica(server)
+            cluster[server].repairs.note(.unrepairable(replica.raft.commit), of: replica)
+        }
+        return cluster
+    }
+
+    private func ask(
+        _ leader: UInt32, for server: UInt32, in cluster: HostCluster
+    ) throws -> [StopPermit] {
+        try cluster[leader].respond(to: .permitStops([group], on: server)).permits
+    }
+
+    private func stopped(in cluster: HostCluster) -> [UInt32] {
+        (1...3).filter { cluster.replica($0).raft.hasFailed }
+    }
+
+    @Test(
+        "go to one of three voters that ask at once",
+        arguments: [[1, 2, 3], [2, 3, 1], [3, 1, 2]])
+    func one(order: [Int]) throws {
+        let servers = order.map { UInt32($0) }
+        let cluster = try cluster(unsound: servers)
+        let permits = try servers.map { try ask(1, for: $0, in: cluster) }
+        for (server, permit) in zip(servers, permits) { cluster[server].perform(.stop(permit)) }
+        cluster.run(seconds: 30)
+        #expect(stopped(in: cluster) == [servers[0]])
+        let leader = try #require(cluster.leaders.first)
+        for server in servers.dropFirst() {
+            #expect(try ask(leader, for: server, in: cluster) == [])
+        }
+    }
+
+    @Test("count while their response is delayed, and are repeated if it is lost")
+    func delayed() throws {
+        let cluster = try cluster()
+        let first = try ask(1, for: 2, in: cluster)
+        cluster.run(seconds: 8)
+        #expect(try ask(1, for: 3, in: cluster) == [])
+        #expect(try ask(1, for: 2, in: cluster) == first)
+        cluster[2].perform(.stop(first))
+        #expect(stopped(in: cluster) == [2])
+    }
+
+    @Test("are void under the next leader, which gives its own")
+    func nextLeader() throws {
+        let cluster = try cluster()
+        let late = try ask(1, for: 2, in: cluster)
+        try #require(!late.isEmpty)
+        _ = try cluster[1].respond(to: .transfer(group, to: 3))
+        cluster.run(seconds: 2)
+        #expect(try ask(1, for: 3, in: cluster) == [])
+        cluster[3].perform(.stop(try ask(3, for: 3, in: cluster)))
+        cluster[2].perform(.stop(late))
+        cluster.run(seconds: 5)
+        #expect(stopped(in: cluster) == [3])
+        #expect(cluster.leaders.count == 1)
+    }
+
+    @Test("do not block the others for ever if their holder never stops")
+    func unused() throws {
+        let cluster = try cluster()
+        let late = try ask(1, for: 2, in: cluster)
+        for _ in 0..<14 {
+            // The holder asks again and again, and no response reaches it.
+            _ = try ask(1, for: 2, in: cluster)
+            cluster.run(seconds: 1)
+        }
+        let leader = try #require(cluster.leaders.first)
+        cluster[3].perform(.stop(try ask(leader, for: 3, in: cluster)))
+        cluster[2].perform(.stop(late))
+        #expect(stopped(in: cluster) == [3])
+    }
+
+    @Test("show their holder as out of sync, so that servers of earlier releases wait too")
+    func report() throws {
+        let cluster = try cluster()
+        _ = try ask(1, for: 2, in: cluster)
+        let leadership = try #require(
+            try cluster[1].respond(to: .listLeaderships).leaderships.first)
+        #expect(leadership.followers.filter(\.isInSync).map(\.server) == [3])
+    }
+
+    @Test("keep a move from making the group depend on their holder")
+    func move() throws {
+        let cluster = try cluster(unsound: [2])
+        let late = try ask(1, for: 2, in: cluster)
+        let members = Configuration(voters: [HostCluster.id(1), HostCluster.id(2)])
+        cluster.perform(.setGoal(GroupGoal(members: members, assignment: 2), of: group))
+        cluster.run(seconds: 5)
+        cluster[2].perform(.stop(late))
+        cluster.run(seconds: 10)
+        #expect(stopped(in: cluster) == [2])
+        #expect(cluster.leaders == [1])
+    }
+
+    @Test("go to a learner whoever else holds one")
+    func learner() throws {
+        let cluster = try HostCluster(voters: [1])
+        let members = Configuration(
+            voters: [HostCluster.id(1)], learners: [HostCluster.id(2), HostCluster.id(3)])
+        cluster.perform(.setGoal(GroupGoal(members: members, assignment: 2), of: group))
+        cluster.run(seconds: 10)
+        #expect(try (1...3).map { try ask(1, for: $0, in: cluster).count } == [0, 1, 1])
+        cluster.run(seconds: 12)
+        let leadership = try #require(
+            try cluster[1].respond(to: .listLeaderships).leaderships.first)
+        #expect(leadership.followers.map(\.isInSync) == [true, true], "unused permits end")
+    }
+
+    @Test("are not bypassed by the order for a stalled leader, once that commits again")
+    func noLongerStalled() throws {
+        let cluster = try cluster(unsound: [1])
+        cluster[1].perform(.stopStalled([group]))
+        #expect(stopped(in: cluster) == [])
+    }
+}
