@@ -13,10 +13,25 @@ internal import Replication
 ///     2. the server with the newest metadata log restores the controller, which removes the lost ones
 ///     3. of each partition that cannot elect a leader, the newest replica is made the only voter
 ///
+/// No group is restored while a remaining server has files of it that cannot be compared.
+///
 /// The caller may be any remaining server. If it stops in between, the same command goes on.
 package final class MajorityRecovery {
     /// The replicas that the remaining servers have, by group.
-    private typealias Remains = [GroupID: [RemainingReplica]]
+    typealias Remains = [GroupID: [RemainingReplica]]
+
+    /// The replicas and the unopened files of the remaining servers.
+    private struct Survey {
+        var remains: Remains
+        var findings: [UnopenedSearch.Finding]
+
+        /// The findings that count before all servers have the same metadata.
+        ///
+        /// Until then a server may lack the replica of a partition because it has never heard of it.
+        var obstacles: [UnopenedSearch.Finding] {
+            findings.filter { $0.isCertain || $0.log.group == .metadata }
+        }
+    }
 
     /// Milliseconds in which restored groups have a leader; less than the caller waits.
     private static let restorationTime: Int64 = 20_000
@@ -27,6 +42,7 @@ package final class MajorityRecovery {
     private let proposals: Proposals
     private let metadata: MetadataLog
     private let peers: PeerDirectory
+    private let unopened: UnopenedSearch
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
@@ -36,6 +52,7 @@ package final class MajorityRecovery {
         self.proposals = proposals
         self.metadata = metadata
         self.peers = peers
+        unopened = UnopenedSearch(context)
     }
 
     /// Says what is lost without servers, and without all others that are down; changes nothing.
@@ -44,7 +61,7 @@ package final class MajorityRecovery {
     ) throws(Fault) {
         try context.settings.layout.requireCluster()
         let lost = named.union(context.view.silent)
-        try remains(without: lost, isFinal: false) {
+        try survey(without: lost, isFinal: false) {
             completion($0.map { self.losses(without: lost, $0) })
         }
     }
@@ -61,17 +78,19 @@ package final class MajorityRecovery {
                 "Repeat the command with the server numbers; it resumes where it stopped."
             completion(result.mapError { Fault($0.code, $0.message, hint: $0.hint ?? hint) })
         }
-        let surveyed = step(of: resumable) { (remains: Remains) in
-            let losses = self.losses(without: lost, remains)
-            self.restoreAll(without: lost, remains) { resumable($0.map { losses }) }
+        let surveyed = step(of: resumable) { [self] (found: Survey) throws(Fault) in
+            try unopened.refuse(found.obstacles)
+            let losses = self.losses(without: lost, found)
+            restoreAll(without: lost, found.remains) { resumable($0.map { losses }) }
         }
-        try remains(
+        try survey(
             without: lost, isFinal: false,
-            then: step(of: completion) { [self] _ throws(Fault) in
+            then: step(of: completion) { [self] (found: Survey) throws(Fault) in
+                try unopened.refuse(found.obstacles)
                 context.log(
                     .warning, "removing permanently lost servers",
                     ["servers": "\(lost.sorted())"])
-                try remains(without: lost, isFinal: true, then: surveyed)
+                try survey(without: lost, isFinal: true, then: surveyed)
             })
     }
 
@@ -102,40 +121,58 @@ package final class MajorityRecovery {
     private func restorePartitions(
         without lost: Set<UInt32>, then completion: @escaping Completion<Void>
     ) {
-        let surveyed = step(of: completion) { [self] (remains: Remains) in
-            let groups = context.state.topics.flatMap { topic in
-                topic.placements.indices.map { GroupID(topic: topic.id, partition: $0) }
-            }.filter { !awaitsReplica($0, remains) }
+        let surveyed = step(of: completion) { [self] (found: Survey) in
+            let blocked = Set(found.findings.map(\.log.group))
+            let groups = partitions(without: lost, found.remains).filter { !blocked.contains($0) }
             // An empty replica that takes the place of lost ones gets its vote only from here.
-            let unopened = groups.count {
-                remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
+            let missing = groups.count {
+                found.remains[$0] == nil && context.state.placement(of: $0)?.isSettled == false
             }
-            let restored = step(of: completion) { (_: Void) throws(Fault) in
-                guard unopened > 0 else { return completion(.success(())) }
+            let restored = step(of: completion) { [self] (_: Void) throws(Fault) in
+                try unopened.refuse(found.findings)
+                guard missing > 0 else { return completion(.success(())) }
                 throw Fault(
                     .storageFailed,
-                    "\(unopened) new replicas cannot be opened; check the server logs")
+                    "\(missing) new replicas cannot be opened; check the server logs")
             }
-            restore(groups, remains, then: restored)
+            restore(groups, found.remains, then: restored)
         }
         do throws(Fault) {
-            try remains(without: lost, isFinal: true, then: surveyed)
+            try survey(without: lost, isFinal: true, then: surveyed)
         } catch {
             completion(.failure(error))
         }
     }
 
-    /// Whether a partition has lost no server, and only lacks a replica that is not open yet.
+    /// All partitions but those that have lost no server, and only lack a replica that is not open yet.
     ///
     /// A restoration would leave that replica out of the group, and no move would add it.
-    private func awaitsReplica(_ group: GroupID, _ remains: Remains) -> Bool {
-        guard let placement = context.state.placement(of: group), placement.isSettled else {
-            return false
+    private func partitions(without lost: Set<UInt32>, _ remains: Remains) -> [GroupID] {
+        context.state.topics.flatMap { topic in
+            topic.placements.enumerated().compactMap { number, placement -> GroupID? in
+                let group = GroupID(topic: topic.id, partition: number)
+                let isWhole =
+                    placement.isSettled && !placement.replicas.contains { lost.contains($0.server) }
+                let openCount = remains[group]?.count ?? 0
+                return isWhole && placement.replicas.count > openCount ? nil : group
+            }
         }
-        return placement.replicas.count > remains[group]?.count ?? 0
     }
 
     // MARK: Remaining servers
+
+    /// Asks all servers but the lost ones for their replicas, and for the files of missing ones.
+    private func survey(
+        without lost: Set<UInt32>, isFinal: Bool, then completion: @escaping Completion<Survey>
+    ) throws(Fault) {
+        let listed = step(of: completion) { [self] (found: Remains) in
+            let groups = [GroupID.metadata] + partitions(without: lost, found)
+            unopened.search(groups, on: remaining(without: lost), besides: found) { result in
+                completion(result.map { Survey(remains: found, findings: $0) })
+            }
+        }
+        try remains(without: lost, isFinal: isFinal, then: listed)
+    }
 
     /// Includes the voters and connected servers that this one's state lacks, since it may be behind.
     private func remaining(without lost: Set<UInt32>) -> [UInt32] {
@@ -193,6 +230,7 @@ package final class MajorityRecovery {
     }
 
     func register(in handlers: inout PeerHandlers) {
+        unopened.register(in: &handlers)
         handlers.add(RemainsCall.self) { [context, peers] call, _, completion throws(Fault) in
             let present = context.view.servers.first {
                 call.lost.contains($0.number) && $0.isConnected
@@ -277,7 +315,11 @@ package final class MajorityRecovery {
         }
     }
 
-    private func losses(without lost: Set<UInt32>, _ remains: Remains) -> ClusterLosses {
+    private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
+        let remains = survey.remains
+        let blockers = Dictionary(survey.obstacles.map { ($0.log.group, $0.server) }) { first, _ in
+            first
+        }
         var losses = ClusterLosses(servers: lost.sorted(), controller: nil, partitions: [])
         if case .restoration(let id) = Survivors.outlook(
             of: remains[.metadata]?.map(\.survivor) ?? [])
@@ -286,20 +328,22 @@ package final class MajorityRecovery {
         }
         for topic in context.state.topics {
             for (number, placement) in topic.placements.enumerated() {
-                let left = remains[GroupID(topic: topic.id, partition: number)] ?? []
-                let source: ReplicaID?
+                let group = GroupID(topic: topic.id, partition: number)
+                let left = remains[group] ?? []
+                var source: UInt32?
                 var isDamaged = false
                 switch Survivors.outlook(of: left.map(\.survivor)) {
                 case .election: continue
-                case .restoration(let id): source = id
-                case .damage(let id): (source, isDamaged) = (id, true)
+                case .restoration(let id): source = id.server
+                case .damage(let id): (source, isDamaged) = (id.server, true)
                 case .loss: source = nil
                 }
+                if let server = blockers[group] { (source, isDamaged) = (server, true) }
                 losses.partitions.append(
                     ClusterLosses.Partition(
                         topic: topic.name, number: number, replicaCount: placement.replicas.count,
-                        remaining: left.map(\.survivor.id.server).sorted(), source: source?.server,
-                        end: left.first { $0.survivor.id == source }?.end.rawValue ?? 0,
+                        remaining: left.map(\.survivor.id.server).sorted(), source: source,
+                        end: left.first { $0.survivor.id.server == source }?.end.rawValue ?? 0,
                         isDamaged: isDamaged))
             }
         }

@@ -30,9 +30,9 @@ struct PeerBytesTests {
         let kinds: [PeerCallKind] = [
             AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
             RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
-            LeadersCall.kind, StopPhaseCall.kind,
+            LeadersCall.kind, StopPhaseCall.kind, StopPermitCall.kind, FilesCall.kind,
         ]
-        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22])
+        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24])
     }
 
     @Test func stopPhase() {
@@ -42,6 +42,18 @@ struct PeerBytesTests {
         check(StopPhase.checking, "02")
         check(StopPhase.leaving, "03")
         #expect(StopPhase(decoding: [4]) == nil)
+    }
+
+    @Test func stopPermit() {
+        check(StopPermitCall(server: 2, groups: [group]), "00000002 \(narrowGroup)")
+        check(
+            StopPermitCall.Response(permits: [StopPermit(group: group, term: Term(3))]),
+            "\(narrowGroup) 0000000000000003")
+    }
+
+    @Test func files() {
+        let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isAside: $0) }
+        check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
     }
 
     @Test func admit() {

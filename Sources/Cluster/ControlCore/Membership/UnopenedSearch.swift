@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Finds the files on remaining servers that may be newer than the replicas which a recovery compares.
+///
+/// A server reports only open replicas. One that is missing may have any records, unless its server says
+/// that it has no files. A replica that is being rebuilt reports how far its earlier files went.
+final class UnopenedSearch {
+    /// A directory that keeps a group from being restored.
+    struct Finding: Equatable {
+        var server: UInt32
+        var log: UnopenedLog
+        /// `false` if the server runs an earlier release, which does not tell whether there are files.
+        var isCertain = true
+    }
+
+    /// The most findings that an error names.
+    private static let namedMax = 5
+
+    private let context: ControlContext
+
+    init(_ context: ControlContext) { self.context = context }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(FilesCall.self) { [context] call, _, completion in
+            let logs = call.logs.filter { $0.mayHaveFiles(in: context.directory) }
+            completion(.success(FilesCall(logs: logs)))
+        }
+    }
+
+    /// Searches some servers for files of those groups that cannot elect a leader.
+    func search(
+        _ groups: [GroupID], on servers: [UInt32], besides remains: MajorityRecovery.Remains,
+        then completion: @escaping Completion<[Finding]>
+    ) {
+        let suspects = groups.flatMap { self.suspects(of: $0, remains[$0] ?? []) }
+        var findings: [Finding] = []
+        let finish: Completion<Void> = { completion($0.map { findings }) }
+        forEach(servers[...], then: finish) { [context] server, done in
+            let logs = suspects.filter { $0.server == server }.map(\.log)
+            guard !logs.isEmpty else { return done(.success(())) }
+            context.call(server, FilesCall(logs: logs)) { result in
+                switch result {
+                case .success(let response):
+                    findings += response.logs.map { Finding(server: server, log: $0) }
+                case .failure(let fault):
+                    guard fault.code == .invalidArgument else { return done(.failure(fault)) }
+                    findings += logs.filter { !$0.isAside }.map {
+                        Finding(server: server, log: $0, isCertain: false)
+                    }
+                }
+                done(.success(()))
+            }
+        }
+    }
+
+    private func suspects(of group: GroupID, _ open: [RemainingReplica]) -> [Finding] {
+        let outlook = Survivors.outlook(of: open.map(\.survivor))
+        guard outlook != .election else { return [] }
+        let source = open.first { outlook == .restoration($0.survivor.id) }
+        return places(of: group).flatMap { place -> [Finding] in
+            func suspect(isAside: Bool) -> Finding {
+                let log = UnopenedLog(group: group, assignment: place.assignment, isAside: isAside)
+                return Finding(server: place.server, log: log)
+            }
+            guard let replica = open.first(where: { $0.survivor.id.server == place.server }) else {
+                return [suspect(isAside: false), suspect(isAside: true)]
+            }
+            guard let source, !replica.survivor.votes, replica.end > source.end else { return [] }
+            return [suspect(isAside: true)]
+        }
+    }
+
+    private func places(of group: GroupID) -> [(server: UInt32, assignment: UInt32)] {
+        let state = context.state
+        guard group != .metadata else { return state.servers.map { ($0.number, 0) } }
+        return state.placement(of: group)?.replicas.map { ($0.server, $0.assignment) } ?? []
+    }
+
+    /// Throws an error that names the servers, the partitions and the remedy, if there are findings.
+    func refuse(_ findings: [Finding]) throws(Fault) {
+        guard let first = findings.first else { return }
+        let state = context.state
+        var parts = findings.prefix(Self.namedMax).map { finding -> String in
+            let group = finding.log.group
+            let name = state.topic(id: group.topic).map { "\($0.name)-\(group.partition)" }
+            let server = state.server(finding.server).map { " (\($0.name))" } ?? ""
+            return "\(name ?? "the metadata log") in \(finding.log.name) on server "
+                + "\(finding.server)\(server)"
+        }
+        if findings.count > parts.count { parts.append("\(findings.count - parts.count) more") }
+        throw Fault(
+            .storageFailed,
+            "files that are not open may have the newest records: " + parts.joined(separator: ", "),
+            hint: Self.remedy(for: first) + " Then repeat the command.")
+    }
+
+    private static func remedy(for finding: Finding) -> String {
+        guard finding.log.group != .metadata else { return "Restart that server." }
+        let mend =
+            finding.log.isAside
+            ? "To keep their records, see \"Recover from lost disks\" in the cluster guide."
+            : "The server's log has the cause; remove it, or stop the server and run "
+                + "`cordwood debug repair`."
+        let discard = "move that directory out of the data directory."
+        return "\(mend) To give the records up, "
+            + (finding.isCertain ? discard : "upgrade the server, and \(discard)")
+    }
+}

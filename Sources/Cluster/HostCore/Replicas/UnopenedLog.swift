@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Disk
+package import Replication
+
+/// A directory in which a server may have records of a group, although no replica runs on them.
+package struct UnopenedLog: Sendable, Hashable {
+    package var group: GroupID
+    /// The assignment that brought the replica to its server; 0 for the metadata log.
+    package var assignment: UInt32
+    /// Whether the directory has the files that a rebuild has set aside, and is not the replica's own.
+    package var isAside: Bool
+
+    package init(group: GroupID, assignment: UInt32, isAside: Bool) {
+        self.group = group
+        self.assignment = assignment
+        self.isAside = isAside
+    }
+
+    /// The path within the data directory.
+    package var name: String {
+        let folder = ReplicaFolder(
+            topic: group.topic, partition: Int(group.partition), assignment: assignment)
+        let own = group == .metadata ? "meta" : "partitions/\(folder.name)"
+        return isAside ? own + AsideFolder.suffix + "/log" : own
+    }
+
+    /// Whether the directory has files, or cannot be read; blocks.
+    package func mayHaveFiles(in directory: DataDirectory) -> Bool {
+        do throws(FileError) {
+            return try !directory.fileSystem.list("\(directory.path)/\(name)").isEmpty
+        } catch {
+            return error.reason != .notFound
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Disk
+import Faults
+import RaftCore
+import Records
+import Replication
+import SimulatedDisk
+import Testing
+
+@testable import ControlCore
+@testable import HostCore
+
+@Suite("The search for files that a recovery cannot compare")
+struct UnopenedSearchTests {
+    /// A replica of the metadata log of three servers.
+    private func replica(_ server: UInt64, end: Int64, votes: Bool = true) -> RemainingReplica {
+        let survivor = Survivor(
+            id: ReplicaID(node: server), lastIndex: LogIndex(votes ? 5 : 0),
+            lastTerm: Term(votes ? 1 : 0), term: Term(1),
+            configuration: Configuration(voters: [1, 2, 3].map { ReplicaID(node: $0) }),
+            votes: votes, canLead: votes)
+        return RemainingReplica(group: .metadata, survivor: survivor, end: Offset(end))
+    }
+
+    /// Searches servers 1 and 2, and returns the directories that are found.
+    ///
+    /// - Parameters:
+    ///   - paths: The directories of the second server, each after its parent.
+    ///   - fault: The response of the second server, if it gives no other.
+    private func search(
+        besides open: [RemainingReplica], paths: [String], fault: Fault? = nil
+    ) throws -> [String] {
+        let disk = SimulatedFileSystem(modelsPowerCuts: false)
+        for path in [""] + paths { try disk.createDirectory("/data" + path) }
+        var identity = NodeIdentity(store: StoreID(rawValue: 1))
+        identity.server = 1
+        let context = ControlContext(
+            ControlSettings(name: "s1", identity: identity, layout: .clustered),
+            directory: try DataDirectory("/data", on: disk, newID: identity.store),
+            now: NodeTime(wall: .none, milliseconds: 0), seed: 1)
+        var state = ClusterState()
+        state.apply(.server(.found(store: identity.store, name: "s1")))
+        for other: UInt128 in [2, 3] {
+            let store = StoreID(rawValue: other)
+            state.apply(.server(.admit(store: store, name: "s\(other)", silent: nil)))
+        }
+        context.observe(.state(state))
+
+        let search = UnopenedSearch(context)
+        var handlers = PeerHandlers()
+        search.register(in: &handlers)
+        var result: Result<[UnopenedSearch.Finding], Fault>?
+        search.search([.metadata], on: [1, 2], besides: [.metadata: open]) { result = $0 }
+        for case .call(2, let kind, let payload, _, let ticket) in context.outputs {
+            handlers.answer(kind.rawValue, payload, from: PeerCaller()) { response in
+                context.complete(.called(ticket, fault.map { .failure($0) } ?? response))
+            }
+        }
+        let findings = try #require(result).get()
+        return findings.map { "\($0.server) \($0.log.name)\($0.isCertain ? "" : "?")" }
+    }
+
+    private let aside = ["/meta.damaged", "/meta.damaged/log", "/meta.damaged/log/file"]
+
+    @Test("finds the directories of a missing replica that have files")
+    func missing() throws {
+        let open = [replica(1, end: 5)]
+        #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
+        #expect(try search(besides: open, paths: aside) == ["2 meta.damaged/log"])
+        #expect(try search(besides: open, paths: ["/meta"]) == [])
+    }
+
+    @Test("finds the earlier files of a rebuild only if they went further than the newest replica")
+    func rebuild() throws {
+        let (ahead, level) = (replica(2, end: 6, votes: false), replica(2, end: 5, votes: false))
+        let source = replica(1, end: 5)
+        #expect(try search(besides: [source, ahead], paths: aside) == ["2 meta.damaged/log"])
+        #expect(try search(besides: [source, level], paths: aside) == [])
+        #expect(try search(besides: [source, ahead], paths: []) == [])
+    }
+
+    @Test("takes neither an earlier release nor a failed call for the absence of files")
+    func unknown() throws {
+        let open = [replica(1, end: 5)]
+        let unknown = Fault(.invalidArgument, "unknown kind")
+        #expect(try search(besides: open, paths: [], fault: unknown) == ["2 meta?"])
+        #expect(throws: Fault.self) {
+            try search(besides: open, paths: [], fault: Fault(.unreachable, "gone"))
+        }
+    }
+}
