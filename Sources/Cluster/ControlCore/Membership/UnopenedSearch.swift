@@ -10,7 +10,8 @@ internal import Replication
 /// Finds the files on remaining servers that may be newer than the replicas which a recovery compares.
 ///
 /// A server reports only open replicas. One that is missing may have any records, unless its server says
-/// that it has no files. A replica that is being rebuilt reports how far its earlier files went.
+/// that it has no files. A rebuild begins a new term, so a log with an entry of that term has all committed
+/// entries of the files that were set aside; any other log may lack some.
 final class UnopenedSearch {
     /// A directory that keeps a group from being restored.
     struct Finding: Equatable {
@@ -72,7 +73,9 @@ final class UnopenedSearch {
             guard let replica = open.first(where: { $0.survivor.id.server == place.server }) else {
                 return [suspect(isAside: false), suspect(isAside: true)]
             }
-            guard let source, !replica.survivor.votes, replica.end > source.end else { return [] }
+            guard let source, !replica.survivor.votes,
+                source.survivor.lastTerm < replica.survivor.term
+            else { return [] }
             return [suspect(isAside: true)]
         }
     }
@@ -102,7 +105,11 @@ final class UnopenedSearch {
     }
 
     private static func remedy(for finding: Finding) -> String {
-        guard finding.log.group != .metadata else { return "Restart that server." }
+        guard finding.log.group != .metadata else {
+            return finding.log.isAside
+                ? "Restart that server; if the directory remains, move it out of the data directory."
+                : "Restart that server."
+        }
         let mend =
             finding.log.isAside
             ? "To keep their records, see \"Recover from lost disks\" in the cluster guide."

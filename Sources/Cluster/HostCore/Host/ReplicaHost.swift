@@ -140,8 +140,7 @@ package final class ReplicaHost {
         var response = HostResponse()
         switch request {
         case .flush: break
-        case .listReplicas:
-            response.replicas = node.sortedReplicas.map { RemainingReplica($0, of: node) }
+        case .listReplicas: response.replicas = node.sortedReplicas.map(RemainingReplica.init)
         case .listLeaderships:
             response.leaderships = node.sortedReplicas.filter(\.isReady)
                 .map { ServerReport.Leadership($0, stopPermits) }
@@ -308,13 +307,10 @@ package final class ReplicaHost {
 }
 
 extension RemainingReplica {
-    fileprivate init(_ replica: Replica, of node: ReplicaNode) {
+    fileprivate init(_ replica: Replica) {
         var survivor = replica.raft.survivor
         if replica.isDamaged || replica.log.failure != nil { survivor.canLead = false }
-        let earlier = replica.raft.isRebuilding ? node.journalRecord(of: replica.group) : nil
-        self.init(
-            group: replica.group, survivor: survivor,
-            end: max(replica.log.nextOffset, earlier?.durable.end ?? .zero))
+        self.init(group: replica.group, survivor: survivor, end: replica.log.nextOffset)
     }
 }
 

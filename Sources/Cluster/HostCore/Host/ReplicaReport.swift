@@ -60,7 +60,6 @@ package struct UnconfirmedGoal: Sendable, Equatable {
 package struct RemainingReplica: Sendable, Equatable {
     package var group: GroupID
     package var survivor: Survivor
-    /// During a rebuild, at least the end of the committed records in the earlier files.
     package var end: Offset
 
     package init(group: GroupID, survivor: Survivor, end: Offset) {

@@ -15,13 +15,13 @@ import Testing
 @Suite("The search for files that a recovery cannot compare")
 struct UnopenedSearchTests {
     /// A replica of the metadata log of three servers.
-    private func replica(_ server: UInt64, end: Int64, votes: Bool = true) -> RemainingReplica {
+    private func replica(_ server: UInt64, term: UInt64, votes: Bool = true) -> RemainingReplica {
         let survivor = Survivor(
             id: ReplicaID(node: server), lastIndex: LogIndex(votes ? 5 : 0),
-            lastTerm: Term(votes ? 1 : 0), term: Term(1),
+            lastTerm: Term(votes ? term : 0), term: Term(term),
             configuration: Configuration(voters: [1, 2, 3].map { ReplicaID(node: $0) }),
             votes: votes, canLead: votes)
-        return RemainingReplica(group: .metadata, survivor: survivor, end: Offset(end))
+        return RemainingReplica(group: .metadata, survivor: survivor, end: .zero)
     }
 
     /// Searches servers 1 and 2, and returns the directories that are found.
@@ -66,16 +66,16 @@ struct UnopenedSearchTests {
 
     @Test("finds the directories of a missing replica that have files")
     func missing() throws {
-        let open = [replica(1, end: 5)]
+        let open = [replica(1, term: 5)]
         #expect(try search(besides: open, paths: ["/meta", "/meta/file"]) == ["2 meta"])
         #expect(try search(besides: open, paths: aside) == ["2 meta.damaged/log"])
         #expect(try search(besides: open, paths: ["/meta"]) == [])
     }
 
-    @Test("finds the earlier files of a rebuild only if they went further than the newest replica")
+    @Test("finds the earlier files of a rebuild unless the newest replica has a later entry")
     func rebuild() throws {
-        let (ahead, level) = (replica(2, end: 6, votes: false), replica(2, end: 5, votes: false))
-        let source = replica(1, end: 5)
+        let (ahead, level) = (replica(2, term: 6, votes: false), replica(2, term: 5, votes: false))
+        let source = replica(1, term: 5)
         #expect(try search(besides: [source, ahead], paths: aside) == ["2 meta.damaged/log"])
         #expect(try search(besides: [source, level], paths: aside) == [])
         #expect(try search(besides: [source, ahead], paths: []) == [])
@@ -83,7 +83,7 @@ struct UnopenedSearchTests {
 
     @Test("takes neither an earlier release nor a failed call for the absence of files")
     func unknown() throws {
-        let open = [replica(1, end: 5)]
+        let open = [replica(1, term: 5)]
         let unknown = Fault(.invalidArgument, "unknown kind")
         #expect(try search(besides: open, paths: [], fault: unknown) == ["2 meta?"])
         #expect(throws: Fault.self) {
