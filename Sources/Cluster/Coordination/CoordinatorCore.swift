@@ -20,6 +20,9 @@ package protocol CoordinatorCore: Sendable {
     /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` for a fact that cannot be decoded.
     mutating func replay(_ fact: Fact) throws(Fault)
 
+    /// Notes that a repair has given up facts at this point of the log.
+    mutating func noteLostFacts()
+
     /// Ends the replay and begins to serve.
     mutating func finishReplay(at time: GroupTime)
 
@@ -44,6 +47,10 @@ package protocol CoordinatorCore: Sendable {
 
     /// Whether the core waits for confirmed ``CoreInput/topics(_:isConfirmed:)``.
     var awaitsTopicConfirmation: Bool { get }
+}
+
+extension CoordinatorCore {
+    package mutating func noteLostFacts() {}
 }
 
 /// An input of a ``CoordinatorCore``.

@@ -70,6 +70,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
     private var waiting: Set<RequestID> = []
     private var coreEffects: [CoreEffect<Core.Response, Core.Observation>] = []
     private var isStopping = false
+    /// The offset after the last replayed record.
+    private var replayEnd = Offset.zero
 
     /// A coordinator that has yet to replay its log.
     ///
@@ -82,12 +84,16 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
     // MARK: Loading
 
     /// Applies a committed record; call this in the order of the log.
-    package mutating func replay(_ record: Record) throws(Fault) { try core.replay(Fact(record)) }
+    package mutating func replay(_ record: Record) throws(Fault) {
+        if record.offset > replayEnd { core.noteLostFacts() }
+        replayEnd = record.offset.advanced(by: 1)
+        try core.replay(Fact(record))
+    }
 
     /// Ends the replay and begins to serve.
     ///
     /// - Parameters:
-    ///   - logEnd: The offset after the last replayed record.
+    ///   - logEnd: The offset after the last record, even if that is lost.
     ///   - logSize: The size of the log in bytes.
     ///   - hasTopic: Whether this server knows the topic with an id.
     package mutating func finishReplay(
@@ -95,6 +101,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         into effects: inout [Effect]
     ) {
         guard case .loading = phase else { preconditionFailure("the replay ends twice") }
+        if logEnd > replayEnd { core.noteLostFacts() }
         core.finishReplay(at: time)
         log.finishReplay(
             end: logEnd, logSize: logSize, factsSize: core.snapshotFacts.reduce(0) { $0 + $1.size })

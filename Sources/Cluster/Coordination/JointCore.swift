@@ -61,6 +61,8 @@ package struct JointCore: CoordinatorCore {
         try groups.replay(fact)
     }
 
+    package mutating func noteLostFacts() { transactions.noteLostFacts() }
+
     package mutating func finishReplay(at time: GroupTime) {
         groups.finishReplay(at: time)
         transactions.finishReplay(at: time)

@@ -68,6 +68,8 @@ package struct TransactionCore: Sendable {
     private var slots: [TransactionalID: Slot] = [:]
     /// The number of ids that are stored or being stored.
     package private(set) var idCount = 0
+    /// The open transactions whose decision may be lost; only during the replay.
+    private var doubted: Set<TransactionalID> = []
     private var writes: Deque<Write> = []
     private var deadlines = BinaryHeap<Deadline>()
     private var confirmations = ErrandQueue()
@@ -92,6 +94,14 @@ package struct TransactionCore: Sendable {
     /// Applies a fact of the log.
     package mutating func replay(_ state: TransactionState?, of id: TransactionalID) {
         slots[id] = state.map { Slot(state: $0) }
+        doubted.remove(id)
+    }
+
+    /// Notes that facts are missing at this point of the log.
+    ///
+    /// One may have aborted an open transaction, so this times out at once unless a later fact follows.
+    package mutating func noteLostFacts() {
+        doubted.formUnion(states(where: \.isOpen).map(\.id))
     }
 
     /// Ends the replay: open transactions keep the rest of their timeouts, and ending ones go on.
@@ -102,10 +112,11 @@ package struct TransactionCore: Sendable {
             let since = state.current?.startTime ?? state.changeTime
             let age = time.countsAge ? max(0, time.wallTime.milliseconds(since: since)) : 0
             let limit = state.isOpen ? Int64(state.timeout) : settings.idleRetention
-            slot.dueTime = now + limit - min(age, limit)
+            slot.dueTime = doubted.contains(id) ? now : now + limit - min(age, limit)
             if state.ending != nil { beginEnding(&slot) }
             put(slot, of: id)
         }
+        doubted = []
     }
 
     /// The state of each id, ascending; their replay is as good as that of the log.

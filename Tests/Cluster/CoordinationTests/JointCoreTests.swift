@@ -126,6 +126,25 @@ struct JointCoreTests {
         #expect(owner.offsets == [] && owner.node.core.groups.openTransactions.isEmpty)
     }
 
+    @Test(
+        "abort an open transaction whose decision may be among lost facts",
+        arguments: [false, true])
+    func lostFacts(areLast: Bool) throws {
+        var owner = try begun()
+        owner.log.end = owner.log.end.advanced(by: 1)
+        if !areLast {
+            var later = try #require(owner.log.records.last)
+            (later.offset, owner.log.end) = (owner.log.end, owner.log.end.advanced(by: 1))
+            owner.log.records.append(later)
+        }
+        var next = Owner(log: owner.log)
+        let end = next.request(.transaction(.endEpoch(id, producer, .commit)))
+        try next.work()
+        #expect(next.reply(to: end) == .refused(.fenced))
+        #expect(next.node.core.transactions.state(of: id)?.phase == .completeAbort)
+        #expect(next.offsets == [] && next.node.core.groups.openTransactions.isEmpty)
+    }
+
     @Test("name the subject of each fact, and refuse facts that they cannot read")
     func facts() throws {
         let facts = try begun().log.records.map { Fact($0) }

@@ -14,7 +14,7 @@ extension LogSnapshot {
     ///   - name: The log's name in messages.
     ///   - damagedIndex: Gets the base offset of each segment whose index has to be rebuilt.
     ///   - fault: Makes the fault for a failed read, in place of the usual one.
-    /// - Returns: The offset after the last record.
+    /// - Returns: The offset after the last record, even if a repair has given that up.
     @discardableResult
     package func replay(
         from start: Offset, of name: String, damagedIndex: (Offset) -> Void,
@@ -31,7 +31,7 @@ extension LogSnapshot {
                 throw fault?(error) ?? Fault(error, of: name)
             }
             if let segment = result.damagedIndex { damagedIndex(segment) }
-            guard !result.batches.isEmpty else { break }
+            guard !result.batches.isEmpty else { return result.batches.nextOffset }
             var records: [Record] = []
             do throws(BatchError) {
                 try unsafe result.batches.filtered(for: .committed).forEachBatch {

@@ -19,6 +19,8 @@ public struct LogRepair {
         public var headersRestored: [String] = []
         /// The new log start offset, if it had to move.
         public var logStartOffset: Int64?
+        /// The transactions whose outcome is lost, also by earlier repairs.
+        package var hidden: [HiddenTransaction] = []
     }
 
     private let directory: String
@@ -35,16 +37,25 @@ public struct LogRepair {
     public static func repair(
         directory: String, on fileSystem: any FileSystem, vouched: DurableExtent = .none
     ) throws(LogError) -> Report {
-        var repair = try LogRepair(directory: directory, on: fileSystem, vouched)
+        try repair(
+            directory: directory, group: LogGroup.find(in: directory, on: fileSystem),
+            on: fileSystem, vouched: vouched)
+    }
+
+    /// Repairs a log whose group hash is known, so that all its files may be missing.
+    package static func repair(
+        directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent
+    ) throws(LogError) -> Report {
+        var repair = try LogRepair(directory: directory, group: group, on: fileSystem, vouched)
         return try repair.run()
     }
 
     private init(
-        directory: String, on fileSystem: any FileSystem, _ vouched: DurableExtent
+        directory: String, group: UInt64, on fileSystem: any FileSystem, _ vouched: DurableExtent
     ) throws(LogError) {
         self.directory = directory
         self.fileSystem = fileSystem
-        group = try LogGroup.find(in: directory, on: fileSystem)
+        self.group = group
         recovery = try LogRecovery(
             directory: directory, group: group, fileSystem: fileSystem, settings: LogSettings(),
             vouched: vouched, now: .none, seed: 0)
@@ -66,7 +77,26 @@ public struct LogRepair {
             try fileSystem.syncDirectory(directory)
             try writeCheckpoint(verdict)
         }
+        report.hidden = try findHiddenTransactions(before: verdict.nextIndex)
         return report
+    }
+
+    /// Replays the repaired log as the next start will.
+    private func findHiddenTransactions(
+        before nextIndex: LogIndex
+    ) throws(LogError) -> [HiddenTransaction] {
+        let stores = try LogSurvey(directory: directory, group: group, fileSystem: fileSystem)
+            .stores
+        let segments = stores.map {
+            Segment(
+                directory: directory, fileSystem: fileSystem, store: $0.file, header: $0.header,
+                size: $0.fileSize, maxTimestamp: .none)
+        }
+        return try ProducerRecovery(
+            directory: directory, group: group, fileSystem: fileSystem, segments: segments,
+            nextIndex: nextIndex, checkpoint: nil, termHistory: TermHistory(), limits: .init(),
+            now: .none
+        ).findHiddenTransactions()
     }
 
     /// Removes a file whose content is derived again from the remaining log.
@@ -105,7 +135,7 @@ public struct LogRepair {
                 if run.start > position {
                     try writeGap(
                         found.store, position..<run.start, nextIndex, nextOffset, run.firstIndex,
-                        run.firstOffset, run.term)
+                        run.firstOffset, run.firstTerm)
                 }
             }
             if run.lastSegment == number {
@@ -142,34 +172,41 @@ public struct LogRepair {
     }
 
     /// Replaces a range of a store with one frame that names the lost offsets.
+    ///
+    /// A range too short for a gap frame had no records, and gets a mark, a no-op or a skip.
     private mutating func writeGap(
         _ store: LogSurvey.Store, _ bytes: Range<UInt64>, _ index: LogIndex, _ offset: Offset,
         _ nextIndex: LogIndex, _ nextOffset: Offset, _ term: Term
     ) throws(FileError) {
         let lost = nextOffset.distance(from: offset)
         let length = Int(bytes.upperBound - bytes.lowerBound) - FrameHeader.size
+        var frame = FrameHeader(
+            kind: .gap, payloadLength: 0, recordCount: Int(UInt32(clamping: lost)), group: group,
+            salt: store.header.salt, index: index, term: term, baseOffset: offset,
+            maxTimestamp: .none, durableIndex: LogIndex(index.rawValue - 1), payloadChecksum: 0)
         var payload: [UInt8] = []
         if length >= GapPayload.size {
             payload.appendBigEndian(nextIndex.rawValue)
             payload.appendBigEndian(nextOffset.rawValue)
             let rest = bytes.lowerBound + UInt64(FrameHeader.size + GapPayload.size)
             payload += try store.file.bytes(at: rest, count: length - GapPayload.size)
-            payload += [UInt8](repeating: 0, count: length - payload.count)
+            if lost > 0 { report.givenUp.append(offset.rawValue..<nextOffset.rawValue) }
+        } else if nextIndex == index {
+            (frame.kind, frame.index, frame.durableIndex) = (.mark, frame.durableIndex, .zero)
+        } else if nextIndex == index.next, lost == 0 {
+            frame.kind = .noOp
+        } else {
+            frame.kind = .skip
+            frame.maxTimestamp = Timestamp(rawValue: Int64(nextIndex.distance(from: index)))
         }
-        // A range too short for a gap frame was a mark, and contains no offsets.
-        let isMark = payload.isEmpty
-        let frame = FrameHeader(
-            kind: isMark ? .mark : .gap, payloadLength: payload.count,
-            recordCount: isMark ? 0 : Int(UInt32(clamping: lost)), group: group,
-            salt: store.header.salt,
-            index: isMark ? LogIndex(index.rawValue - 1) : index, term: term, baseOffset: offset,
-            maxTimestamp: .none, durableIndex: isMark ? .zero : LogIndex(index.rawValue - 1),
-            payloadChecksum: CRC32C.checksum(payload))
+        if frame.kind == .gap || frame.kind == .noOp {
+            payload += [UInt8](repeating: 0, count: max(0, length - payload.count))
+        }
+        (frame.payloadLength, frame.payloadChecksum) = (payload.count, CRC32C.checksum(payload))
         var envelope: [UInt8] = []
         frame.append(to: &envelope)
         try store.file.write(envelope + payload, at: bytes.lowerBound)
         try store.file.sync()
-        if lost > 0 { report.givenUp.append(offset.rawValue..<nextOffset.rawValue) }
     }
 
     /// Rewrites damaged headers and those that do not match the preceding store.
@@ -204,8 +241,12 @@ public struct LogRepair {
     /// Writes a checkpoint that makes the next start scan everything.
     private mutating func writeCheckpoint(_ verdict: RecoveryVerdict) throws(FileError) {
         let first = recovery.found.first?.store.header
-        let start = max(
-            recovery.checkpoint?.logStartOffset ?? .zero, first?.baseOffset ?? verdict.nextOffset)
+        let recorded = max(recovery.checkpoint?.logStartOffset ?? .zero, recovery.vouched.start)
+        let start = max(min(recorded, verdict.nextOffset), first?.baseOffset ?? verdict.nextOffset)
+        // Without any record of the log start, retention may have removed the first segments.
+        if start > recorded, recovery.checkpoint != nil || recovery.vouched != .none {
+            report.givenUp.insert(recorded.rawValue..<start.rawValue, at: 0)
+        }
         if start != recovery.checkpoint?.logStartOffset { report.logStartOffset = start.rawValue }
         let checkpoint = Checkpoint(
             sequence: (recovery.checkpoint?.sequence ?? 0) + 1, group: group, isClean: false,

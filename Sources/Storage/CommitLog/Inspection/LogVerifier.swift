@@ -32,6 +32,8 @@ public enum LogVerifier {
 
         /// Whether all acknowledged records are readable.
         public var isSound: Bool { damages.isEmpty }
+
+        package init(directory: String) { self.directory = directory }
     }
 
     /// Verifies the log in a directory: every frame, checksum and record.
@@ -45,7 +47,16 @@ public enum LogVerifier {
         directory: String, on fileSystem: any FileSystem, vouched: DurableExtent = .none,
         progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> Report {
-        let group = try LogGroup.find(in: directory, on: fileSystem)
+        try verify(
+            directory: directory, group: LogGroup.find(in: directory, on: fileSystem),
+            on: fileSystem, vouched: vouched, progress: progress)
+    }
+
+    /// Verifies a log whose group hash is known, so that all its files may be missing.
+    package static func verify(
+        directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent,
+        progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
+    ) throws(LogError) -> Report {
         var recovery = try LogRecovery(
             directory: directory, group: group, fileSystem: fileSystem, settings: LogSettings(),
             vouched: vouched, now: .none, seed: 0)

@@ -83,7 +83,7 @@ extension Log {
             var header = unsafe BatchHeader(reading: batch.bytes)
             var begun: TransactionIdentity?
             if header.producerID >= 0 {
-                switch admission(of: header, as: roles.isEmpty ? nil : roles[place]) {
+                switch admission(of: batch, header, as: roles.isEmpty ? nil : roles[place]) {
                 case .append: break
                 case .begin(let transaction): begun = transaction
                 case .confirm:

@@ -51,7 +51,8 @@ struct ProducerRecovery {
         } else if let snapshot {
             tables = (snapshot.table, snapshot.transactions)
             start = Start(
-                segment: snapshot.segment, position: snapshot.position, index: snapshot.nextIndex)
+                segment: snapshot.segment, position: snapshot.position, index: snapshot.nextIndex,
+                offset: snapshot.nextOffset)
         } else {
             recent = firstRecentSegment
         }
@@ -59,11 +60,21 @@ struct ProducerRecovery {
         return tables
     }
 
+    /// The transactions that the frames leave without an outcome, by first offset.
+    func findHiddenTransactions() throws(LogError) -> [HiddenTransaction] {
+        var tables = (producers: ProducerTable(limits: limits), transactions: TransactionTable())
+        let start = Start(segment: .zero, position: 0, index: .zero)
+        return try replay(
+            onto: &tables, from: start, producersFrom: Offset(Int64.max), committed: nextIndex
+        ).sorted { $0.offsets.lowerBound < $1.offsets.lowerBound }
+    }
+
     /// The first frame to replay.
     private struct Start {
         var segment: Offset
         var position: UInt64
         var index: LogIndex
+        var offset = Offset.zero
     }
 
     /// The first segment with frames that are not expired.
@@ -116,12 +127,20 @@ struct ProducerRecovery {
                 && segment.baseOffset == snapshot.nextOffset
     }
 
+    @discardableResult
     private func replay(
         onto tables: inout Tables, from start: Start, producersFrom recent: Offset,
         committed: LogIndex
-    ) throws(LogError) {
+    ) throws(LogError) -> [HiddenTransaction] {
         let now = tables.producers.latestUse ?? now
-        var (index, offset) = (start.index, tables.transactions.aborted.end)
+        var (index, offset) = (start.index, max(start.offset, tables.transactions.aborted.end))
+        var (lost, gapsEnd) = (LostMarkers(), Offset.zero)
+        func noteLoss(before next: LogIndex, _ nextOffset: Offset, _ table: TransactionTable) {
+            guard next > index else { return }
+            lost.noteLoss(
+                entryCount: next.distance(from: index),
+                offsetCount: nextOffset.distance(from: offset), in: table)
+        }
         for segment in segments where segment.baseOffset >= start.segment {
             let from = segment.baseOffset == start.segment ? start.position : 0
             var walk = EnvelopeWalk(segment, from: max(from, UInt64(StoreHeader.size)))
@@ -130,17 +149,22 @@ struct ProducerRecovery {
                     try noteDamage(in: segment, at: walk.position, tables.transactions)
                 }
                 // Leave out the stale bytes that a damaged log may have.
-                guard frame.kind == .batch || frame.kind == .begin, frame.index >= index,
-                    frame.index < nextIndex, frame.baseOffset >= offset
+                guard frame.kind.isEntry, frame.index >= index, frame.index < nextIndex,
+                    frame.baseOffset >= offset
                 else { continue }
+                guard frame.kind != .gap else {
+                    gapsEnd = frame.endOffset
+                    continue
+                }
+                noteLoss(before: frame.index, frame.baseOffset, tables.transactions)
                 (index, offset) = (frame.nextIndex, frame.endOffset)
                 let header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
-                if frame.kind == .begin || header?.attributes.isTransactional == true {
-                    if try !Self.note(frame, header, of: walk, in: &tables.transactions) {
-                        try noteDamage(in: segment, at: walk.position, tables.transactions)
-                    }
-                    tables.transactions.settle(through: committed)
+                if try !Self.note(frame, header, of: walk, in: &tables.transactions, &lost) {
+                    try noteDamage(in: segment, at: walk.position, tables.transactions)
+                    lost.noteLoss(
+                        entryCount: 1, offsetCount: frame.recordCount, in: tables.transactions)
                 }
+                tables.transactions.settle(through: committed)
                 guard let header, header.isOfProducer, segment.baseOffset >= recent else {
                     continue
                 }
@@ -153,6 +177,10 @@ struct ProducerRecovery {
                 try noteDamage(in: segment, at: walk.position, tables.transactions)
             }
         }
+        noteLoss(before: nextIndex, max(offset, gapsEnd), tables.transactions)
+        lost.finish(at: nextIndex.previous, offset, in: &tables.transactions)
+        tables.transactions.settle(through: committed)
+        return lost.hidden
     }
 
     private func noteDamage(in segment: Segment, at position: UInt64, _ table: TransactionTable)
@@ -165,23 +193,34 @@ struct ProducerRecovery {
                 reason: "a transaction marker may be damaged"))
     }
 
-    /// Notes a `begin` entry, a transactional batch or a marker; returns `false` if it is damaged.
+    /// Notes an entry's part in a transaction; returns `false` for a damaged `begin` entry or marker.
     private static func note(
         _ frame: FrameHeader, _ header: BatchHeader?, of walk: EnvelopeWalk,
-        in table: inout TransactionTable
+        in table: inout TransactionTable, _ lost: inout LostMarkers
     ) throws(LogError) -> Bool {
-        if let header, !header.attributes.isControl {
-            table.note(header.producer, at: frame.index, frame.baseOffset)
+        if frame.kind == .begin {
+            guard let payload = try walk.payload(of: frame) else { return false }
+            guard let transaction = TransactionIdentity(payload: payload) else { return true }
+            lost.note(frame, of: transaction.producer.id, isMarker: false, in: &table)
+            table.begin(transaction, at: frame.index, frame.baseOffset)
             return true
         }
-        guard let payload = try walk.payload(of: frame) else { return false }
-        if frame.kind == .batch {
-            unsafe payload.withUnsafeBytes {
-                unsafe table.note(batch: $0, at: frame.index, frame.baseOffset)
+        guard let header else { return true }
+        let isMarker = header.attributes.isTransactional && header.attributes.isControl
+        // The header is not verified, so a damaged marker may look like any batch of its size.
+        if isMarker || table.openCount > 0 && frame.payloadLength == LostMarkers.markerSize {
+            guard let payload = try walk.payload(of: frame) else { return false }
+            if isMarker {
+                lost.note(frame, of: header.producerID, isMarker: true, in: &table)
+                unsafe payload.withUnsafeBytes {
+                    unsafe table.note(batch: $0, at: frame.index, frame.baseOffset)
+                }
+                return true
             }
-        } else if let transaction = TransactionIdentity(payload: payload) {
-            table.begin(transaction, at: frame.index, frame.baseOffset)
         }
+        guard header.attributes.isTransactional else { return true }
+        lost.note(frame, of: header.producerID, isMarker: false, in: &table)
+        table.note(header.producer, at: frame.index, frame.baseOffset)
         return true
     }
 }

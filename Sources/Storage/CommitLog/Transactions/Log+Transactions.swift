@@ -6,7 +6,7 @@ public import Records
 //
 // Invariants:
 // - a producer has at most one open transaction, and no batches outside of it meanwhile;
-// - a marker closes only the transaction whose ticket it came with;
+// - a marker closes only the transaction whose ticket it came with; without a ticket, only an abort does;
 // - the segment in which a transaction begins stays until its marker is committed.
 extension Log {
     /// The first offset of the earliest transaction without a committed marker, within the readable
@@ -55,10 +55,16 @@ extension Log {
     }
 
     /// Checks a batch with a producer id against the log's producers and transactions.
-    func admission(of header: BatchHeader, as role: TransactionRole?) -> Admission {
+    func admission(of batch: BatchBuffer, _ header: BatchHeader, as role: TransactionRole?)
+        -> Admission
+    {
         let open = transactions.openEntry(of: header.producerID)?.transaction
         if case .end(let ticket) = role {
-            return open?.ticket == ticket || open?.ticket == .unknown ? .append : .confirm
+            guard open?.ticket == .unknown else {
+                return open?.ticket == ticket ? .append : .confirm
+            }
+            // The `begin` entry is lost, so a commit may be that of another transaction.
+            return unsafe TransactionOutcome(marker: batch.bytes) == .abort ? .append : .confirm
         }
         let verdict = producers.judge(header)
         if case .duplicate(let offset) = verdict { return .duplicate(offset) }

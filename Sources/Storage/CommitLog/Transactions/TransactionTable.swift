@@ -134,8 +134,8 @@ struct TransactionTable: Sendable, Equatable {
         for entry in entries where entry.end == nil {
             open[entry.transaction.producer.id] = entry.index
         }
-        ended = entries.compactMap { entry in entry.end.map { ($0.index, entry.index) } }
-            .sorted(by: <).map(\.1)
+        ended = entries.compactMap { entry in entry.end.map { ($0.index, $0.offset, entry.index) } }
+            .sorted(by: <).map(\.2)
     }
 
     func checkInvariants(nextIndex: LogIndex) {

@@ -131,12 +131,13 @@ struct TransactionLogTests {
                 TransactionIdentity(Int64(100 + number)), at: LogIndex(UInt64(10 + number)),
                 Offset(1))
         }
-        let header = BatchHeader(reading: Log.batch(["b"], of: second.producer).bytes)
+        let batch = Log.batch(["b"], of: second.producer)
+        let header = BatchHeader(reading: batch.bytes)
         func refusal() -> ProducerError? {
             let role = TransactionRole.member(
                 second.id, grant: TransactionGrant(ticket: second.ticket))
-            return if case .refused(let error) = log.admission(of: header, as: role) { error } else
-            { nil }
+            let admission = log.admission(of: batch, header, as: role)
+            return if case .refused(let error) = admission { error } else { nil }
         }
         #expect(refusal() == .tooManyTransactions(limit: 10_000))
         log.transactions.end(7, .init(index: LogIndex(20_000), offset: Offset(1), outcome: .commit))
