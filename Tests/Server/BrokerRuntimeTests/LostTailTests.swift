@@ -109,17 +109,13 @@ struct LostTailTests {
         await broker.close()
     }
 
-    @Test("looks torn to whoever has lost the journal as well")
+    @Test("keeps the server from starting if the journal is lost as well")
     func withoutJournal() async throws {
         let (disk, store, _) = try await killed()
         cut(5000, from: store, on: disk)
         try disk.remove("/data/" + HardStateJournal.name)
-        let broker = try BrokerFixture.open(disk)
-        let partition = try broker.partition("logs", 0)
-        let left = try await BrokerFixture.numbers(partition).count
-        let appended = try await partition.append(BrokerFixture.batch(30..<31))
-        #expect(appended.baseOffset == Offset(Int64(left)))
-        await broker.close()
+        let fault = #expect(throws: Fault.self) { try BrokerFixture.open(disk) }
+        #expect(fault?.code == .dataLoss && fault?.message.contains("/data/hardstate") == true)
     }
 
     @Test("keeps the server from starting if it says what topics there are")

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import BrokerRuntime
+import ClusterCore
 import CommitLog
 import Disk
+import HostCore
 import Records
 import Replication
 import SimulatedDisk
@@ -91,6 +93,7 @@ struct ManyPartitionsTests {
     func unvouched() async throws {
         let disk = try await killed(isVouched: false)
         try disk.remove("/data/" + HardStateJournal.name)
+        _ = try StoreCheck("/data", on: disk).repair(newID: StoreID(rawValue: 1))
         var calls = Calls.begin(disk)
         let broker = try BrokerFixture.open(disk) { $0.walBytes = 0 }
         try await check(broker)

@@ -2,6 +2,7 @@
 
 internal import ArgumentParser
 internal import Faults
+internal import HostCore
 internal import PosixDisk
 
 /// `cordwood debug replay`.
@@ -25,7 +26,13 @@ struct DebugReplayCommand: Verb {
         let logs = try LogDirectories(directory, on: PosixFileSystem())
         guard let wal = logs.wal else {
             throw Fault(
-                .invalidArgument, "\(directory) is not a data directory: it has no store.id")
+                .invalidArgument, "\(directory) is not a data directory")
+        }
+        // Without its journal, nothing says whether the directory should have a write-ahead log.
+        guard logs.losses.isEmpty || logs.isInCluster else {
+            throw Fault(
+                .dataLoss, logs.losses.map(\.description).joined(separator: "; "),
+                hint: DebugVerifyCommand.advice(isInCluster: false))
         }
         let count = try await BlockingCalls(label: "replay").run {
             try wal.replay(acceptsLoss: false)

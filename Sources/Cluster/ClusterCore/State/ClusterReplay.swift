@@ -33,6 +33,10 @@ public struct ClusterReplay: Sendable {
     public private(set) var snapshot: Int64?
     /// Whether records before ``next`` were missing, so that the state waits for a snapshot.
     public private(set) var lacksEvents = false
+    /// Whether no other replica can supply missing records, so that the later events apply without them.
+    package var isOnlyCopy = false
+    /// Whether records were missing since the last snapshot.
+    private var hasSkipped = false
     private let growthMin: Int
     /// The approximate size of the records since the last snapshot, and its limit before the next
     /// one, in bytes.
@@ -42,6 +46,8 @@ public struct ClusterReplay: Sendable {
     private static let growthFactor = 4
     /// The bytes that a record takes beside its key and value; most are alone in a batch.
     private static let recordOverhead = 160
+    /// The most producer ids that one event reserves.
+    package static let producerIDBlockSize: UInt32 = 1000
 
     /// The replay of a log from its beginning.
     ///
@@ -70,12 +76,12 @@ public struct ClusterReplay: Sendable {
             guard key == Self.key(ofSnapshotAt: offset) else { return nil }
             snapshot = offset
             (growth, growthAllowed) = (0, max(growthMin, Self.growthFactor * value.count))
-            guard lacksEvents else {
+            guard hasSkipped else {
                 state.apply(event)
                 return nil
             }
             // An empty state takes any snapshot.
-            (state, lacksEvents) = (ClusterState(), false)
+            (state, hasSkipped, lacksEvents) = (ClusterState(), false, false)
         }
         guard !lacksEvents else { return nil }
         let request = ClusterEvent.RequestID(key)
@@ -86,7 +92,12 @@ public struct ClusterReplay: Sendable {
     /// Notes that the log has no records between the last one and an offset.
     public mutating func skip(to offset: Int64) {
         guard offset > next else { return }
-        (next, lacksEvents) = (offset, true)
+        if isOnlyCopy {
+            // Each missing event may have reserved producer ids, which are never issued twice.
+            let reserved = min(offset - next, Int64(Int32.max)) * Int64(Self.producerIDBlockSize)
+            state.producerIDsEnd += min(reserved, .max - state.producerIDsEnd)
+        }
+        (next, hasSkipped, lacksEvents) = (offset, true, !isOnlyCopy)
     }
 
     private static func key(ofSnapshotAt offset: Int64) -> [UInt8] {

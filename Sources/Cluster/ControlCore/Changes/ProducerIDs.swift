@@ -8,7 +8,7 @@ package import Faults
 /// Ids are reserved durably in blocks; the rest of a block is lost when the server stops.
 package final class ProducerIDs {
     /// Producer ids that one event reserves, so that they share one sync.
-    private static let blockSize: UInt32 = 1000
+    private static let blockSize = ClusterReplay.producerIDBlockSize
 
     private let context: ControlContext
     private let proposals: Proposals

@@ -36,13 +36,7 @@ final class PeerDirectory {
         let (state, identity) = (context.state, context.settings.identity)
         // A member's directory may be opened without its cluster.
         if membership == nil, try context.directory.readMembership() != nil { return }
-        guard let cluster = state.clusterID else { return }
-        let isOwn = state.server(identity.server).map { $0.store == identity.store } ?? true
-        let isOther = state.servers.contains {
-            $0.store == identity.store && $0.number != identity.server
-                && $0.start?.incarnation ?? 0 > 0
-        }
-        guard !isOwn || isOther || membership?.cluster ?? cluster != cluster else { return }
+        guard identity.contradicts(state, asMemberOf: membership?.cluster) else { return }
         throw Fault(
             .dataLoss,
             "store.id or cluster.id in \(context.directory.path) was damaged or missing: "

@@ -27,6 +27,7 @@ final class MetadataLog {
     init(_ context: ControlContext) {
         self.context = context
         replay = ClusterReplay(growthMin: context.settings.metadataSnapshotBytes)
+        replay.isOnlyCopy = !context.settings.layout.hasPeers
     }
 
     /// The offset of the next record to apply.
@@ -71,7 +72,9 @@ final class MetadataLog {
         } catch {
             failure = error
         }
-        if !events.isEmpty || replay.state.revision != context.state.revision {
+        if !events.isEmpty || replay.state.revision != context.state.revision
+            || replay.state.producerIDsEnd != context.state.producerIDsEnd
+        {
             context.publish(.state(replay.state))
         }
         return (events, failure)

@@ -194,7 +194,10 @@ package struct ReplicaSpec: Sendable, Equatable {
                 guard isUsable(replica) else { throw .readOnly(replica.log.recovery.damages) }
                 return replica
             } catch {
-                throw Fault(error, of: name)
+                var fault = Fault(error, of: name)
+                // No record of a log that does not open can be read, so the usual remedy applies.
+                if case .damaged = error { fault.hint = nil }
+                throw fault
             }
         }
         guard isMarked, folder == nil, formerMembers == nil else {
@@ -237,9 +240,13 @@ package struct ReplicaSpec: Sendable, Equatable {
         let (aside, path) = (aside(in: directory), path(in: directory))
         guard try onDisk({ () throws(FileError) in try aside.exists }) else {
             // The journal may not know of any entry yet.
-            guard hasVoted, hasCopies,
-                try onDisk({ () throws(FileError) in try directory.fileSystem.list(path) }).isEmpty
-            else { return false }
+            let files = directory.fileSystem
+            let isGone = try onDisk { () throws(FileError) -> Bool in
+                guard hasVoted else { return false }
+                guard try files.status(of: path) != nil else { return true }
+                return hasCopies ? try files.list(path).isEmpty : false
+            }
+            guard isGone else { return false }
             throw Fault(.dataLoss, "\(name): all files of the log are missing in \(path)")
         }
         try onDisk { () throws(FileError) in try aside.makeLogFolder() }

@@ -30,7 +30,9 @@ package struct DamagedStore {
     package func explains(_ fault: Fault) -> Bool {
         switch fault.code {
         case .dataLoss, .partitionReadOnly: true
-        case .dataDirectoryUnusable: directory.hasLostVotes
+        // The start has reported a file that cannot be read.
+        case .dataDirectoryUnusable:
+            (try? StoreCheck(directory.path, on: files))?.hasLostVotes ?? false
         default: false
         }
     }
@@ -45,8 +47,7 @@ package struct DamagedStore {
             let (groups, aside) = (DataDirectory.groupsName, AsideFolder.suffix)
             try move([
                 "meta", "meta" + aside, "partitions", DataDirectory.walName, groups,
-                DataDirectory.arrivalsName,
-                "cluster.lost", "cluster.promise",
+                DataDirectory.arrivalsName, DataDirectory.lostName, DataDirectory.promiseName,
             ])
             try files.createDirectory(directory.metadata)
             try files.createDirectory(directory.path + "/partitions")

@@ -7,6 +7,7 @@ package import Faults
 // The files that record a store's place in its cluster.
 extension DataDirectory {
     static let membershipName = "cluster.id"
+    static let (promiseName, lostName) = ("cluster.promise", "cluster.lost")
     private static let (promiseHead, lostHead) = ("cordwood-promise-1", "cordwood-lost-1")
 
     private func file(_ name: String) -> LineFile { LineFile(name, in: path, on: fileSystem) }
@@ -44,30 +45,39 @@ extension DataDirectory {
         try write(membership.lines, to: Self.membershipName)
     }
 
-    /// Reads `cluster.promise`: the head, and the store whose cluster this one joins.
+    /// Reads `cluster.promise`; a damaged one means nothing once `cluster.id` exists.
     package func readPromise() throws(Fault) -> StoreID? {
-        try file("cluster.promise").read { lines in
-            lines.count == 2 && lines[0] == Self.promiseHead ? StoreID(text: String(lines[1])) : nil
+        let promise = file(Self.promiseName)
+        guard try file(Self.membershipName).readLines() != nil else {
+            return try promise.read(as: Self.promise)
         }
+        return try promise.readLines().flatMap(Self.promise)
+    }
+
+    /// Parses the head, and the store whose cluster this one joins.
+    static func promise(in lines: [Substring]) -> StoreID? {
+        lines.count == 2 && lines[0] == promiseHead ? StoreID(text: String(lines[1])) : nil
     }
 
     /// Creates `cluster.promise`.
     package func write(promise founder: StoreID) throws(Fault) {
-        try write([Self.promiseHead, founder.text], to: "cluster.promise")
+        try write([Self.promiseHead, founder.text], to: Self.promiseName)
     }
 
-    /// Reads `cluster.lost`: the head, and a line for each server that was given up for good.
+    /// Reads `cluster.lost`.
     package func readLostServers() throws(Fault) -> Set<UInt32> {
-        try file("cluster.lost").read { lines -> Set<UInt32>? in
-            let numbers = lines.dropFirst().compactMap { UInt32($0) }
-            let isValid = lines.first == Self.lostHead[...] && numbers.count == lines.count - 1
-            return isValid ? Set(numbers) : nil
-        } ?? []
+        try file(Self.lostName).read(as: Self.lostServers) ?? []
+    }
+
+    /// Parses the head, and a line for each server that was given up for good.
+    static func lostServers(in lines: [Substring]) -> Set<UInt32>? {
+        let numbers = lines.dropFirst().compactMap { UInt32($0) }
+        return lines.first == lostHead[...] && numbers.count == lines.count - 1 ? Set(numbers) : nil
     }
 
     /// Replaces `cluster.lost`.
     package func writeLostServers(_ servers: Set<UInt32>) throws(Fault) {
-        try write([Self.lostHead] + servers.sorted().map(String.init), to: "cluster.lost")
+        try write([Self.lostHead] + servers.sorted().map(String.init), to: Self.lostName)
     }
 
     /// The feature level in `store.id`; 3 for all levels up to that one.

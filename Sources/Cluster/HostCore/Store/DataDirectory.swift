@@ -68,12 +68,14 @@ package struct DataDirectory: Sendable {
     /// Opens a locked data directory and creates missing subfolders.
     ///
     /// - Parameter newID: A random id, which the directory gets if it has none.
-    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` if a newer release has raised its level.
+    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` if a newer release has raised its level, and
+    ///   ``Faults/ErrorCode/dataLoss`` if a standalone server has lost its id.
     package init(_ path: String, on fileSystem: any FileSystem, newID: StoreID) throws(Fault) {
         self.path = path
         self.fileSystem = fileSystem
         let file = LineFile(StoreMark.fileName, in: path, on: fileSystem)
         let found = try Self.readMark(in: path, on: fileSystem)
+        if found == nil { try StoreCheck(path, on: fileSystem).requireStandaloneStore() }
         storeID = found?.id ?? newID
         do throws(FileError) {
             try fileSystem.createDirectory(path + "/meta")
@@ -101,17 +103,8 @@ package struct DataDirectory: Sendable {
     ) throws(Fault) -> StoreMark? {
         let mark = try LineFile(StoreMark.fileName, in: path, on: fileSystem).read(
             as: StoreMark.init)
-        guard let level = mark?.featureLevel, level > ClusterState.knownLevel else { return mark }
-        throw Fault(
-            .unsupportedFormat,
-            "\(path) is at feature level \(level), but this release supports only "
-                + "\(ClusterState.knownLevel)",
-            hint: "Start the newer release. A feature level cannot be lowered.")
-    }
-
-    /// Reads the id of the store in a directory; `nil` if it has none that can be read.
-    package static func storeID(in path: String, on fileSystem: any FileSystem) -> StoreID? {
-        (try? LineFile(StoreMark.fileName, in: path, on: fileSystem).read(as: StoreMark.init))?.id
+        try mark?.requireKnownLevel(in: path)
+        return mark
     }
 
     /// The same files with the id of their store's successor; changes nothing.

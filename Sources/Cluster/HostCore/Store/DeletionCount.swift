@@ -11,25 +11,28 @@ package struct DeletionCount {
     /// A term above those of all deleted topics.
     package var termFloor: UInt64 = 0
 
-    private static let (fileName, head) = ("deletions", "cordwood-deletions-1")
+    static let fileName = "deletions"
+    private static let head = "cordwood-deletions-1"
 
     package init() {}
 
-    /// Reads the file; a damaged one counts as none, which loses no data.
+    /// Reads the file; ``StoreCheck`` has refused a damaged one.
     package init(in directory: DataDirectory) {
         let file = LineFile(Self.fileName, in: directory.path, on: directory.fileSystem)
         self = (try? file.read(as: Self.init(lines:))) ?? DeletionCount()
     }
 
-    private init?(lines: [Substring]) {
+    init?(lines: [Substring]) {
         guard lines.count == 3, lines[0] == Self.head, let count = UInt64(lines[1]),
             let termFloor = UInt64(lines[2]), max(count, termFloor) <= ClusterState.termFloorMax
         else { return nil }
         (self.count, self.termFloor) = (count, termFloor)
     }
 
+    var lines: [String] { [Self.head, "\(count)", "\(termFloor)"] }
+
     /// Replaces the file.
     package func write(in directory: DataDirectory) throws(Fault) {
-        try directory.write([Self.head, "\(count)", "\(termFloor)"], to: Self.fileName)
+        try directory.write(lines, to: Self.fileName)
     }
 }

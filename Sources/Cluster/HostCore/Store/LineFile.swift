@@ -22,15 +22,20 @@ struct LineFile {
     ///
     /// - Parameter parse: Returns `nil` for invalid lines.
     func read<Value>(as parse: ([Substring]) -> Value?) throws(Fault) -> Value? {
+        guard let lines = try readLines() else { return nil }
+        guard let value = parse(lines) else {
+            throw Fault(.dataDirectoryUnusable, "\(path) is damaged", hint: StoreCheck.remedy)
+        }
+        return value
+    }
+
+    /// Reads the lines; `nil` if there is no such file.
+    func readLines() throws(Fault) -> [Substring]? {
         do throws(FileError) {
             guard let status = try fileSystem.status(of: path) else { return nil }
             let bytes = try fileSystem.open(path, .read)
                 .bytes(at: 0, count: min(Self.sizeMax, Int(clamping: status.size)))
-            let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-            guard let value = parse(lines) else {
-                throw FileError(.read, path, code: 0, reason: .other)
-            }
-            return value
+            return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         } catch {
             throw Fault(.dataDirectoryUnusable, error.description)
         }

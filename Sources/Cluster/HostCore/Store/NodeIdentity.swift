@@ -24,6 +24,16 @@ package struct NodeIdentity: Sendable {
 
     /// The id of this store's first replica of a group.
     package var replica: ReplicaID { ReplicaID(server, of: store, assignment: 1) }
+
+    /// Whether the state of the metadata log shows that another server, or another cluster, wrote it.
+    package func contradicts(_ state: ClusterState, asMemberOf own: StoreID?) -> Bool {
+        guard let cluster = state.clusterID else { return false }
+        let isOwn = state.server(server).map { $0.store == store } ?? true
+        let isOther = state.servers.contains {
+            $0.store == store && $0.number != server && $0.start?.incarnation ?? 0 > 0
+        }
+        return !isOwn || isOther || own ?? cluster != cluster
+    }
 }
 
 extension ReplicaID {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
+internal import Faults
 
 /// The content of `store.id`.
 ///
@@ -24,6 +25,17 @@ struct StoreMark {
     var lines: [String] {
         featureLevel > Self.unmarkedLevel
             ? [Self.secondHead, id.text, "\(featureLevel)"] : [Self.firstHead, id.text]
+    }
+
+    /// Throws if a newer release has raised the level of the directory at a path.
+    func requireKnownLevel(in path: String) throws(Fault) {
+        guard featureLevel > ClusterState.knownLevel else { return }
+        throw Fault(
+            .unsupportedFormat,
+            "\(path) is at feature level \(featureLevel), but this release supports only "
+                + "\(ClusterState.knownLevel)",
+            hint: "Start the newer release. A feature level cannot be lowered. If no newer release "
+                + "has run here, store.id is damaged: remove it, and run cordwood debug repair DIR")
     }
 }
 

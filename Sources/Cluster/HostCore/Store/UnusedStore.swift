@@ -4,7 +4,6 @@ package import ClusterCore
 internal import CommitLog
 internal import Disk
 package import Faults
-internal import Records
 internal import Replication
 
 /// Recognizes a data directory in which nobody has stored anything, and empties it.
@@ -35,16 +34,22 @@ package struct UnusedStore {
     package func isUnused(by store: StoreID, bookTopic: String) -> Bool {
         do {
             guard try files.status(of: directory.path + "/" + DataDirectory.groupsName) == nil,
-                let events = try events(), let replayed = try replayedFiles()
+                let metadata = try soundLog(in: directory.metadata, on: files),
+                let replayed = try replayedFiles()
             else { return false }
+            let check = try StoreCheck(directory.path, on: files)
+            let events = check.metadata.events
+            guard events.count == metadata.recordCount, check.losses.isEmpty else { return false }
             var use = StoreUse(of: store, bookTopic: bookTopic)
             for event in events { use.add(event) }
             let (folders, strays) = try directory.partitions()
             guard !use.isUsed, strays.isEmpty else { return false }
-            return try folders.allSatisfy { folder in
+            let areEmpty = try folders.allSatisfy { folder in
                 let log = try soundLog(in: directory.path(of: folder), on: replayed)
                 return log?.recordCount == 0 && log?.endOffset == 0
             }
+            // The journal may know of records that are gone.
+            return try areEmpty && check.logs().allSatisfy { try $0.verify(on: replayed).isSound }
         } catch {
             // The start that follows reports it.
             return false
@@ -74,29 +79,6 @@ package struct UnusedStore {
             report.segmentCount <= 1, report.offsets.lowerBound == 0
         else { return nil }
         return (report.recordCount, report.offsets.upperBound)
-    }
-
-    /// All events of the metadata log, committed or not; `nil` if any may be missing.
-    private func events() throws -> [ClusterEvent]? {
-        guard let log = try soundLog(in: directory.metadata, on: files) else { return nil }
-        var events: [ClusterEvent] = []
-        for name in try files.list(directory.metadata) where name.hasSuffix(".store") {
-            let path = directory.metadata + "/" + name
-            var batches: [(position: UInt64, size: Int)] = []
-            try SegmentDump.dump(path: path, on: files) { item in
-                guard case .frame(let frame, let start, _) = item, frame.kind == .batch else {
-                    return
-                }
-                batches.append((start + UInt64(FrameHeader.size), frame.payloadLength))
-            }
-            let file = try files.open(path, .read)
-            for batch in batches {
-                let bytes = try file.bytes(at: batch.position, count: batch.size)
-                let records = try unsafe bytes.withUnsafeBytes { try unsafe RecordBatch.decode($0) }
-                events += records.compactMap { ClusterEvent($0.value ?? []) }
-            }
-        }
-        return events.count == log.recordCount ? events : nil
     }
 
     // MARK: Removal

@@ -119,22 +119,63 @@ public final class HardStateJournal {
     package static func checkVotes(in directory: String, on fileSystem: any FileSystem)
         throws(HardStateError)
     {
-        _ = try read(directory + "/" + name, on: fileSystem, mayBeMissing: false, refusesCut: true)
+        _ = try records(in: directory, on: fileSystem, areNeeded: true)
+    }
+
+    /// Reads the journal of a store without changing it.
+    ///
+    /// - Parameter areNeeded: Whether to throw also for a file that is cut or missing.
+    package static func records(
+        in directory: String, on fileSystem: any FileSystem, areNeeded: Bool
+    ) throws(HardStateError) -> [HardStateRecord] {
+        try read(
+            directory + "/" + name, on: fileSystem, mayBeMissing: !areNeeded, refusesCut: areNeeded
+        ).last
+    }
+
+    /// Reads the latest intact record of each group from a journal that may be damaged or missing.
+    package static func intactRecords(
+        in directory: String, on fileSystem: any FileSystem
+    ) throws(HardStateError) -> [HardStateRecord] {
+        let bytes = try Self.bytes(of: directory + "/" + name, on: fileSystem) ?? []
+        var content = HardStateContent()
+        for number in 0..<(bytes.count / HardStateRecord.size) {
+            let slot = bytes[(number * HardStateRecord.size)...].prefix(HardStateRecord.size)
+            if case .record(let record, _) = HardStateRecord.read(slot, number: UInt64(number)) {
+                content.note(record)
+            }
+        }
+        return content.last
+    }
+
+    /// Replaces the journal of a store by one with these records, atomically and durably.
+    package static func create(
+        in directory: String, on fileSystem: any FileSystem, with records: [HardStateRecord]
+    ) throws(FileError) {
+        var content = HardStateContent()
+        for record in records { content.note(record) }
+        let (bytes, count) = content.file(reserve: reserve)
+        try JournalSync(
+            file: try write(bytes, in: directory, on: fileSystem), count: count, isUnnamed: true,
+            directory: directory, fileSystem: fileSystem
+        ).run().get()
+    }
+
+    private static func bytes(
+        of path: String, on fileSystem: any FileSystem
+    ) throws(HardStateError) -> [UInt8]? {
+        do throws(FileError) {
+            guard let status = try fileSystem.status(of: path) else { return nil }
+            return try fileSystem.open(path, .read).bytes(at: 0, count: Int(clamping: status.size))
+        } catch {
+            throw .file(error)
+        }
     }
 
     private static func read(
         _ path: String, on fileSystem: any FileSystem, mayBeMissing: Bool, refusesCut: Bool = false
     ) throws(HardStateError) -> HardStateContent {
-        var bytes: [UInt8]?
-        do throws(FileError) {
-            if let status = try fileSystem.status(of: path) {
-                let old = try fileSystem.open(path, .read)
-                bytes = try old.bytes(at: 0, count: Int(clamping: status.size))
-            }
-        } catch {
-            throw .file(error)
-        }
-        if let bytes {
+        if let bytes = try Self.bytes(of: path, on: fileSystem) {
             let content = try HardStateContent(bytes, path: path)
             guard !refusesCut || !isCut(bytes) else {
                 throw .promiseLost(path: path, record: UInt64(bytes.count / HardStateRecord.size))

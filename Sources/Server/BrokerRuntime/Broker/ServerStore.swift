@@ -100,6 +100,7 @@ public final class ServerStore: Sendable {
     /// Founds a cluster with this store's server as number 1.
     public func found() throws(Fault) {
         precondition(promise == nil, "a store that has promised to join founds nothing")
+        try directory.checkBeforeFounding()
         try write(StoreMembership(cluster: id, server: ClusterState.founder))
     }
 

@@ -83,7 +83,10 @@ struct GroupThread {
             coordinator.endLoading(succeeded: false)
             logger.critical(
                 "cannot load consumer groups; consumers cannot join them",
-                metadata: ["error": "\(error.message)", "err_code": "\(error.code.text)"])
+                metadata: [
+                    "error": "\(error.message)", "err_code": "\(error.code.text)",
+                    "hint": "\(error.code.remedy)",
+                ])
         }
     }
 

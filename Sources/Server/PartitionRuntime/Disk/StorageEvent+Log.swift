@@ -30,7 +30,7 @@ extension StorageEvent {
             .segmentsNotRemoved, .folderNotRemoved, .indexNotRebuilt, .compactionFailed:
             .warning
         case .diskFull, .closingFailed, .resourcesLacking, .lastAppendFailed, .scrubFailed: .error
-        case .directoryLost, .journalDamaged, .journalFailed, .damaged, .openingFailed,
+        case .directoryLost, .journalFailed, .damaged, .openingFailed,
             .reopeningFailed, .storageFailed, .scrubFoundDamage:
             .critical
         }
@@ -50,8 +50,6 @@ extension StorageEvent {
             "cannot delete the files of a removed replica; retrying at the next startup"
         case .arrivalsNotRead: "cannot read record arrival times"
         case .arrivalsNotSaved: "cannot save record arrival times"
-        case .journalDamaged:
-            "the vote journal is damaged; moving it aside and starting a new one"
         case .journalFailed:
             "the vote journal failed; all partitions reject writes until a restart"
         case .walReplayed: "replayed the write-ahead log"
@@ -111,8 +109,6 @@ extension StorageEvent {
             ["folder": "\(folder.name)", "error": "\(error)"]
         case .directoryLost(let path, let fault):
             ["data_dir": "\(path)", "err_code": "\(fault.code.text)"]
-        case .journalDamaged(let error, let path):
-            ["error": "\(error)", "aside": "\(path)", "err_code": "\(ErrorCode.dataLoss.text)"]
         case .walReplayed(let count): ["records": "\(count)"]
         case .walFailed(let error): ["error": "\(error)"]
         case .walNotRemoved(let error): ["error": "\(error)"]
@@ -128,9 +124,14 @@ extension StorageEvent {
         case .damaged(let partition, let damage), .scrubFoundDamage(let partition, let damage):
             [
                 "partition": "\(partition.name)", "damage": "\(damage)",
-                "err_code": "\(ErrorCode.dataLoss.text)",
+                "err_code": "\(ErrorCode.dataLoss.text)", "hint": "\(ErrorCode.dataLoss.remedy)",
             ]
-        case .openingFailed(let partition, let fault), .reopeningFailed(let partition, let fault),
+        case .openingFailed(let partition, let fault):
+            [
+                "partition": "\(partition.name)", "error": "\(fault.message)",
+                "err_code": "\(fault.code.text)", "hint": "\(fault.code.remedy)",
+            ]
+        case .reopeningFailed(let partition, let fault),
             .asideNotRemoved(let partition, let fault), .lossNotMarked(let partition, let fault):
             [
                 "partition": "\(partition.name)", "error": "\(fault.message)",

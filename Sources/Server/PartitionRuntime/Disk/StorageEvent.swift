@@ -31,8 +31,6 @@ enum StorageEvent: Sendable {
 
     // MARK: The journal of votes
 
-    /// The damaged journal was renamed, and a new one begun.
-    case journalDamaged(HardStateError, movedTo: String)
     /// The journal's file was damaged while the server ran.
     case journalRewritten(HardStateError)
     case journalFailed(FileError)

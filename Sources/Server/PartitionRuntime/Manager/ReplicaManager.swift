@@ -46,9 +46,7 @@ package final class ReplicaManager: Sendable {
         router = ShardRouter(count: settings.shardCount)
         splitter = Mutex(MessageSplitter(router))
         let observe: @Sendable (StorageEvent) -> Void = { $0.log(to: logger) }
-        let journal = try directory.openJournal(now: clock.now) { error, path in
-            observe(.journalDamaged(error, movedTo: path))
-        }
+        let journal = try directory.openJournal()
         disk = DiskContext(
             directory, settings: settings, clock: clock, meters: meters, traces: traces,
             isInPlace: hooks.isInPlace, observe: observe)

@@ -25,11 +25,7 @@ final class ShardSet {
     /// Opens the journal of votes, replays the write-ahead log, and starts the threads.
     func open() throws(Fault) {
         let plan = process.world.plan
-        let journal = try process.directory.openJournal(
-            now: process.time.wall, sizeMax: plan.journalSizeMax
-        ) { error, _ in
-            process.timeline.fail("the journal of \(process.name) is damaged: \(error)")
-        }
+        let journal = try process.directory.openJournal(sizeMax: plan.journalSizeMax)
         var writer: WALWriter?
         if let wal = plan.wal {
             let folder = process.directory.wal

@@ -49,7 +49,7 @@ final class HostCluster {
             let host = ReplicaHost(
                 ReplicaNode(
                     ReplicaNode.Settings(identity, hasPeers: true),
-                    journal: try directory.openJournal(now: time.wall) { _, _ in }, now: time),
+                    journal: try directory.openJournal(), now: time),
                 leaderPause: leaderPause)
             let spec = ReplicaSpec(
                 group: group, topic: "logs",

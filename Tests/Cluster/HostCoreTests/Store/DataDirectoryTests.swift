@@ -73,14 +73,14 @@ struct DataDirectoryTests {
     @Test("refuses the journal of a member that is cut", arguments: [128, 4089, 4096, 65_535])
     func cutJournal(size: Int) throws {
         let directory = try open()
-        _ = try directory.openJournal(now: .none) { _, _ in }
+        _ = try directory.openJournal()
         var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
         membership.lineage.add(StartID(incarnation: 1, mark: 1))
         try directory.write(membership)
-        _ = try directory.openJournal(now: .none) { _, _ in }
+        _ = try directory.openJournal()
         disk.truncate("/data/hardstate", to: size)
         let fault = try #require(throws: Fault.self) {
-            _ = try directory.openJournal(now: .none) { _, _ in }
+            _ = try directory.openJournal()
         }
         #expect(DamagedStore(directory).explains(fault))
     }
@@ -103,7 +103,7 @@ struct DataDirectoryTests {
             disk.crashAfter(calls: nil)
             let again = try open()
             let fault = try #require(throws: Fault.self) {
-                _ = try again.openJournal(now: .none) { _, _ in }
+                _ = try again.openJournal()
             }
             #expect(DamagedStore(again).explains(fault))
             guard isComplete else { continue }

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import CommitLog
+internal import Disk
+package import Faults
+internal import RaftCore
+internal import Records
+internal import Replication
+
+// A repair accepts the losses of a store. It keeps each replaced file as `NAME.damaged`, and may be repeated
+// after a crash.
+extension StoreCheck {
+    /// The losses that only other servers can make up for; a repair leaves them to a start.
+    package var lossesBeyondRepair: [Loss] { losses.filter { !isRepairable($0.name) } }
+
+    /// The paths of the folders whose topics the metadata log has lost; a start ignores them.
+    package var orphanPaths: [String] { orphans.map { path + "/partitions/" + $0.name } }
+
+    private func isRepairable(_ name: String) -> Bool {
+        switch name {
+        case DeletionCount.fileName, DataDirectory.groupsName: true
+        case StoreMark.fileName, HardStateJournal.name: isAlone
+        default: false
+        }
+    }
+
+    /// Replaces the files beside the logs that are lost; ``StoredLog/repair(on:)`` replaces `groups/`.
+    ///
+    /// - Parameter newID: A random id, for the parts of the store's id that no file has.
+    /// - Returns: The paths of the new files.
+    package func repair(newID: StoreID) throws(Fault) -> [String] {
+        let lost = losses.map(\.name).filter { isRepairable($0) && $0 != DataDirectory.groupsName }
+        let mark = lost.contains(StoreMark.fileName) ? restoredMark(newID: newID) : mark
+        for name in lost {
+            do throws(FileError) {
+                if names.contains(name) {
+                    try files.rename(path + "/" + name, to: path + "/" + name + AsideFolder.suffix)
+                }
+                if name == StoreMark.fileName, let mark {
+                    try LineFile(name, in: path, on: files).write(mark.lines)
+                } else if name == DeletionCount.fileName {
+                    try LineFile(name, in: path, on: files).write(restoredDeletions.lines)
+                } else {
+                    let life = mark?.id.life(assignment: 1) ?? recordedLife ?? 0
+                    try HardStateJournal.create(in: path, on: files, with: restoredRecords(life))
+                }
+            } catch {
+                throw Fault(error)
+            }
+        }
+        return lost.map { path + "/" + $0 }
+    }
+
+    /// Without the file, the directory may hold the formats of any level.
+    private func restoredMark(newID: StoreID) -> StoreMark {
+        var id = mark?.id ?? newID
+        if let life = recordedLife { id.rawValue = (id.rawValue >> 64) << 64 | UInt128(life) }
+        return StoreMark(
+            id: metadata.state.clusterID ?? id,
+            featureLevel: mark?.featureLevel ?? ClusterState.knownLevel)
+    }
+
+    /// Upper bounds: each event may have been a deletion.
+    private var restoredDeletions: DeletionCount {
+        var deletions = DeletionCount()
+        let term = records.map(\.state.term).reduce(metadata.electedTerm, max).rawValue
+        deletions.count = min(UInt64(metadata.end), ClusterState.termFloorMax)
+        deletions.termFloor = min(term + deletions.count + 1, ClusterState.termFloorMax)
+        return deletions
+    }
+
+    /// The intact records, which still reveal lost entries, and those by which the journal is current.
+    private func restoredRecords(_ life: UInt64) -> [HardStateRecord] {
+        var latest =
+            record(of: .metadata)
+            ?? HardStateRecord(group: .metadata, life: life, state: HardState())
+        if latest.state.term < metadata.electedTerm {
+            latest.state = HardState(term: metadata.electedTerm, vote: nil)
+        }
+        // Of two records of a group, the later one counts.
+        return orphans.map { HardStateRecord(group: $0.group, life: life, state: HardState()) }
+            + records + [latest]
+    }
+}

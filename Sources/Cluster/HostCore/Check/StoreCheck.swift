@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+package import Disk
+package import Faults
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Compares the files of a data directory with each other; only ``repair(newID:)`` changes them.
+///
+/// A start, `debug verify` and `debug repair` share these findings. Damage inside of a log is left to its
+/// recovery, and that of the write-ahead log to its replay.
+///
+/// | file | witness |
+/// |---|---|
+/// | `hardstate` exists | any log, since the journal is created first |
+/// | `hardstate` is current | the elections in `meta/`, and the folders in `partitions/` |
+/// | `store.id` | the journal's records, which have half of the id; in a cluster, `meta/` |
+/// | `groups/` exists | the journal's record of it |
+package final class StoreCheck {
+    /// A file or folder that is missing, damaged or out of date.
+    package struct Loss: Sendable, CustomStringConvertible {
+        /// The name in the data directory.
+        let name: String
+        package let description: String
+    }
+
+    /// The advice for a loss.
+    static let remedy = """
+        Without other replicas, restore from a backup or accept the loss: cordwood debug repair DIR. \
+        For a server of a cluster, see docs/durability.md#damage.
+        """
+
+    let path: String
+    let files: any FileSystem
+    /// The names in the directory, and in `partitions/`.
+    let names: [String]
+    let partitionNames: [String]
+    let mark: StoreMark?
+    let membership: StoreMembership?
+    /// Whether a start empties the directory, so that nothing in it counts.
+    let isBeingReset: Bool
+    /// The latest record of each group; of a damaged journal, those that are intact.
+    let records: [HardStateRecord]
+    private let hasLogs: Bool
+    /// The files that are invalid by themselves.
+    private var unreadable: [Loss] = []
+
+    /// Read at its first use, which the start of a sound member does not need.
+    package private(set) lazy var metadata = StoredMetadata(in: path + "/meta", on: files)
+
+    /// Reads the files of a locked directory; blocks.
+    ///
+    /// - Throws: The errors of the disk, and ``Faults/ErrorCode/unsupportedFormat``.
+    package init(_ path: String, on files: any FileSystem) throws(Fault) {
+        (self.path, self.files) = (path, files)
+        let names = try files.names(in: path)
+        let partitionNames = try files.names(in: path + "/partitions")
+        let hasLogs =
+            try !files.names(in: path + "/meta").isEmpty || names.contains(DataDirectory.groupsName)
+            || partitionNames.contains { ReplicaFolder(name: $0) != nil }
+        (self.names, self.partitionNames, self.hasLogs) = (names, partitionNames, hasLogs)
+        var unreadable: [Loss] = []
+        func read<Value>(_ name: String, as parse: ([Substring]) -> Value?) throws(Fault) -> Value?
+        {
+            guard let lines = try LineFile(name, in: path, on: files).readLines() else {
+                return nil
+            }
+            if let value = parse(lines) { return value }
+            unreadable.append(Loss(name, in: path, "is damaged"))
+            return nil
+        }
+        mark = try read(StoreMark.fileName) { StoreMark($0) }
+        try mark?.requireKnownLevel(in: path)
+        let place = try LineFile(DataDirectory.membershipName, in: path, on: files).readLines()
+        isBeingReset = place == [UnusedStore.marker[...]]
+        membership = try read(DataDirectory.membershipName) { StoreMembership($0) }
+        if place == nil { _ = try read(DataDirectory.promiseName, as: DataDirectory.promise) }
+        _ = try read(DataDirectory.lostName, as: DataDirectory.lostServers)
+        _ = try read(DeletionCount.fileName) { DeletionCount(lines: $0) }
+        // A start that has come far enough to vote has added itself to the lineage.
+        let mayHaveVoted = membership.map { $0.lineage != StartLineage() } ?? false
+        let journal = try Self.readJournal(in: path, on: files, isExpected: hasLogs || mayHaveVoted)
+        records = journal.records
+        if !journal.isSound {
+            let reason = names.contains(HardStateJournal.name) ? "is damaged" : "is missing"
+            unreadable.append(
+                Loss(
+                    HardStateJournal.name, in: path,
+                    "\(reason): votes, and the evidence of lost records, may be gone"))
+        }
+        self.unreadable = unreadable
+    }
+
+    private static func readJournal(
+        in path: String, on files: any FileSystem, isExpected: Bool
+    ) throws(Fault) -> (records: [HardStateRecord], isSound: Bool) {
+        do throws(HardStateError) {
+            do throws(HardStateError) {
+                return (
+                    try HardStateJournal.records(in: path, on: files, areNeeded: isExpected), true
+                )
+            } catch {
+                guard case .promiseLost = error else { throw error }
+                return (try HardStateJournal.intactRecords(in: path, on: files), false)
+            }
+        } catch {
+            throw Fault(error)
+        }
+    }
+
+    // MARK: Findings
+
+    /// Whether the directory has a `cluster.id`.
+    package var isMember: Bool { names.contains(DataDirectory.membershipName) }
+
+    /// Whether no other server has ever had a copy of its logs, or relied on its votes.
+    var isAlone: Bool {
+        guard isMember else { return metadata.state.lastServer <= ClusterState.founder }
+        // A log that is damaged or empty proves nothing.
+        return membership?.server == ClusterState.founder && metadata.electedTerm > .zero
+            && metadata.state.lastServer <= ClusterState.founder
+            && (try? LogVerifier.verify(directory: path + "/meta", on: files))?.isSound == true
+    }
+
+    /// Whether the journal is damaged or missing.
+    var isJournalLost: Bool { unreadable.contains { $0.name == HardStateJournal.name } }
+
+    /// Whether other servers may rely on a vote that is lost, so that the server has to rejoin.
+    var hasLostVotes: Bool { isJournalLost && !isAlone }
+
+    /// All losses.
+    package var losses: [Loss] {
+        guard !isBeingReset else { return [] }
+        let known = unreadable.map(\.name)
+        let found = [identityLoss] + (isMember ? [] : [outdatedJournal, missingGroups])
+        return unreadable + found.compactMap(\.self).filter { !known.contains($0.name) }
+    }
+
+    /// The half of the store's id with which the journal was written.
+    var recordedLife: UInt64? { (record(of: .metadata) ?? records.first)?.life }
+
+    func record(of group: GroupID) -> HardStateRecord? { records.first { $0.group == group } }
+
+    private var identityLoss: Loss? {
+        guard let id = mark?.id else {
+            return hasLogs || !records.isEmpty
+                ? Loss(StoreMark.fileName, in: path, "is missing") : nil
+        }
+        if !isMember, !isAlone { return Loss(DataDirectory.membershipName, in: path, "is missing") }
+        let identity = NodeIdentity(store: id, membership: membership)
+        if isMember, membership == nil { return nil }
+        if identity.contradicts(metadata.state, asMemberOf: membership?.cluster) {
+            return Loss(StoreMark.fileName, in: path, "or cluster.id contradicts the metadata log")
+        }
+        guard !isMember, let life = recordedLife, life != identity.replica.life else { return nil }
+        return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")
+    }
+
+    /// A vote is synced before the first entry of its term is written, and stays while its log is needed.
+    private var outdatedJournal: Loss? {
+        if record(of: .metadata)?.state.term ?? .zero < metadata.electedTerm {
+            return Loss(HardStateJournal.name, in: path, "is older than the metadata log")
+        }
+        let recorded = Set(records.map(\.group))
+        return orphans.first { !recorded.contains($0.group) }.map {
+            Loss(HardStateJournal.name, in: path, "and meta/ are older than partitions/\($0.name)")
+        }
+    }
+
+    /// The folders with files that belong to no topic, nor to a deleted one.
+    var orphans: [ReplicaFolder] {
+        let state = metadata.state
+        let counts = Dictionary(state.topics.map { ($0.id, $0.placements.count) }) { $1 }
+        return partitionNames.compactMap { ReplicaFolder(name: $0) }.filter { folder in
+            folder.partition >= counts[folder.topic] ?? 0 && !state.isDeleted(folder.topic)
+                // The start warns of a folder that cannot be read.
+                && (try? files.list(path + "/partitions/" + folder.name))?.isEmpty == false
+        }
+    }
+
+    private var missingGroups: Loss? {
+        guard record(of: .consumerGroups) != nil, !names.contains(DataDirectory.groupsName) else {
+            return nil
+        }
+        return Loss(
+            DataDirectory.groupsName, in: path,
+            "is missing, with the offsets of consumer groups and the state of transactions")
+    }
+
+    // MARK: Starts
+
+    /// Throws for a loss that prevents a start.
+    ///
+    /// A member finds a wrong identity later, by the committed events alone.
+    func requireStartableStore() throws(Fault) {
+        try refuse(isMember ? unreadable : losses)
+    }
+
+    /// Throws for a loss of a server that has never had another one; any other rejoins its cluster.
+    func requireStandaloneStore() throws(Fault) {
+        if !isMember, isAlone { try refuse(losses) }
+    }
+
+    private func refuse(_ losses: [Loss]) throws(Fault) {
+        guard !losses.isEmpty else { return }
+        throw Fault(
+            isMember ? .dataDirectoryUnusable : .dataLoss,
+            losses.map(\.description).joined(separator: "; "), hint: Self.remedy)
+    }
+}
+
+extension StoreCheck.Loss {
+    fileprivate init(_ name: String, in path: String, _ finding: String) {
+        self.init(name: name, description: "\(path)/\(name) \(finding)")
+    }
+}
+
+extension ReplicaFolder {
+    var group: GroupID { GroupID(topic: topic, partition: partition) }
+}
+
+extension FileSystem {
+    /// Lists a directory; a missing one is empty.
+    func names(in path: String) throws(Fault) -> [String] {
+        do throws(FileError) {
+            return try status(of: path) == nil ? [] : try list(path)
+        } catch {
+            throw DataDirectory.unusable(error)
+        }
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+package import CommitLog
+package import Disk
+package import Faults
+internal import Records
+internal import Replication
+
+/// A log that no server has open, with the facts that a start passes to its recovery.
+package struct StoredLog: Sendable {
+    package var path: String
+    /// The hash that identifies the log in its frames; `nil` if only its files tell.
+    var group: UInt64?
+    /// The extent that the journal records as durable.
+    var vouched = DurableExtent.none
+    /// Whether the folder must exist, and whether it must have files.
+    var (needsFolder, needsFiles) = (false, false)
+
+    /// A log outside of a data directory.
+    package init(path: String) { self.path = path }
+
+    /// Reads all of the log; changes nothing.
+    package func verify(
+        on files: any FileSystem, progress: (UInt64, UInt64) -> Void = { _, _ in }
+    ) throws(LogError) -> LogVerifier.Report {
+        guard let group else {
+            return try LogVerifier.verify(directory: path, on: files, progress: progress)
+        }
+        let names: [String]?
+        do throws(FileError) {
+            names = try files.status(of: path) == nil ? nil : try files.list(path)
+        } catch {
+            throw .file(error)
+        }
+        guard names?.isEmpty ?? true else {
+            return try LogVerifier.verify(
+                directory: path, group: group, on: files, vouched: vouched, progress: progress)
+        }
+        var report = LogVerifier.Report(directory: path)
+        if needsFiles || vouched != .none || needsFolder && names == nil {
+            let lost = min(vouched.start, vouched.end).rawValue..<vouched.end.rawValue
+            report.damages = [
+                Damage(
+                    offsets: lost, path: path, position: 0,
+                    reason: "all files of the log are missing")
+            ]
+        }
+        return report
+    }
+
+    /// Gives up the records that cannot be read.
+    package func repair(on files: any FileSystem) throws(LogError) -> LogRepair.Report {
+        guard let group else { return try LogRepair.repair(directory: path, on: files) }
+        do throws(FileError) {
+            let parent = DataDirectory.parent(of: path)
+            if try files.status(of: path) == nil {
+                try files.createDirectory(parent)
+                try files.createDirectory(path)
+                try files.syncDirectory(DataDirectory.parent(of: parent))
+                try files.syncDirectory(parent)
+            }
+        } catch {
+            throw .file(error)
+        }
+        return try LogRepair.repair(directory: path, group: group, on: files, vouched: vouched)
+    }
+}
+
+extension StoreCheck {
+    /// The logs that the directory has or should have: `meta/`, `groups/`, then the partitions by name.
+    ///
+    /// - Throws: ``Faults/ErrorCode/unsupportedFormat`` for an event that a start would refuse.
+    package func logs() throws(Fault) -> [StoredLog] {
+        guard !isBeingReset else { return [] }
+        if let fault = metadata.unsupported { throw fault }
+        // Other servers repair the logs of a member without its votes.
+        let known = Dictionary((hasLostVotes ? [] : records).map { ($0.group, $0) }) { $1 }
+        let trustsID = !losses.contains { $0.name == StoreMark.fileName }
+        func log(_ name: String, _ id: GroupID, _ hash: UInt64, assignment: UInt32 = 1) -> StoredLog
+        {
+            var log = StoredLog(path: path + "/" + name)
+            log.group = hash
+            // The journal describes neither another replica of the group, nor an unfinished new copy.
+            guard (try? files.status(of: log.path + AsideFolder.suffix)) == nil else { return log }
+            guard let record = known[id] else {
+                log.needsFolder = isJournalLost && !isMember && id != .consumerGroups
+                return log
+            }
+            guard !trustsID || mark?.id.life(assignment: assignment) == record.life else {
+                return log
+            }
+            (log.vouched, log.needsFolder) = (record.durable, true)
+            return log
+        }
+        var logs = [log("meta", .metadata, GroupID.metadata.high)]
+        // A start creates the folder.
+        logs[0].needsFiles = logs[0].needsFolder && membership?.server ?? 0 > ClusterState.founder
+        logs[0].needsFolder = logs[0].needsFolder && isJournalLost
+        if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
+            logs.append(log(DataDirectory.groupsName, .consumerGroups, GroupID.consumerGroups.high))
+        }
+        let (state, assigned) = (metadata.state, assignedFolders)
+        let present = Set(partitionNames.compactMap { ReplicaFolder(name: $0) })
+        for folder in present.union(assigned.keys).sorted(by: { $0.name < $1.name })
+        where !state.isDeleted(folder.topic) {
+            var log = log(
+                "partitions/" + folder.name, folder.group,
+                folder.topic.groupHash(partition: folder.partition), assignment: folder.assignment)
+            log.needsFiles = log.needsFolder && assigned[folder] == true
+            if log.needsFolder || present.contains(folder) { logs.append(log) }
+        }
+        return logs
+    }
+
+    /// The replicas that the metadata log assigns to this server, and whether others have copies.
+    private var assignedFolders: [ReplicaFolder: Bool] {
+        var folders: [ReplicaFolder: Bool] = [:]
+        let server = membership?.server ?? ClusterState.founder
+        for topic in metadata.state.topics {
+            for (number, placement) in topic.placements.enumerated() {
+                guard let own = placement.replicas.first(where: { $0.server == server }) else {
+                    continue
+                }
+                let folder = ReplicaFolder(
+                    topic: topic.id, partition: number, assignment: own.assignment)
+                folders[folder] = placement.replicas.count > 1
+            }
+        }
+        return folders
+    }
+}
