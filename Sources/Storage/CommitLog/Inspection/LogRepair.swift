@@ -212,19 +212,24 @@ public struct LogRepair {
     /// Rewrites damaged headers and those that do not match the preceding store.
     private mutating func relink() throws(FileError) {
         var previous: StoreHeader.Previous?
+        var changed: [(header: StoreHeader, file: any File)] = []
         for found in recovery.found {
             var header = found.store.header
             let size = try found.store.file.size()
             if found.store.headerIsRebuilt || header.previous != previous || header.cleaned != nil {
                 // A cleaned store becomes an ordinary one, since its end may have changed.
                 (header.previous, header.cleaned) = (previous, nil)
-                try found.store.file.write(header.encoded, at: 0)
-                try found.store.file.sync()
+                changed.append((header, found.store.file))
                 report.headersRestored.append(found.store.path)
             }
             previous = StoreHeader.Previous(
                 baseOffset: header.baseOffset, size: size,
                 maxTimestamp: found.builder.maxTimestampOrNone)
+        }
+        // The last one first: after a crash, an ordinary store before a cleaned one would be damage.
+        for (header, file) in changed.reversed() {
+            try file.write(header.encoded, at: 0)
+            try file.sync()
         }
     }
 
