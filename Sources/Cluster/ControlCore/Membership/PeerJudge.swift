@@ -188,7 +188,7 @@ package struct PeerJudge: Sendable {
         if isOldCopy(other) {
             return Refusal(
                 reason: "server \(number) is running on an old copy of its data directory, which "
-                    + "lacks the changes of a later run",
+                    + "lacks the changes of a later run, or its cluster.id is damaged or was missing",
                 isFinal: true)
         }
         guard let refusal = copy(other)?.refusal, refusal.isFinal, !isRecorded(other) else {
