@@ -8,7 +8,8 @@ import Testing
 
 @Suite("The guard against purged tombstones")
 struct PurgeGuardTests {
-    private let (first, second) = (Term(1), Term(2))
+    private let first = Term(1)
+    private let second = Term(2)
     private let horizon = Offset(10)
 
     @Test("waits for the horizon of the present leader")

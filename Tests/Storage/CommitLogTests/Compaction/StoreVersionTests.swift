@@ -13,7 +13,8 @@ struct StoreVersionTests {
     private let harness: CompactionHarness
     /// The disk before the first pass, and after it.
     private var images: [SimulatedFileSystem] = []
-    private let (first, cleaned) = (LogHarness.store(0), LogHarness.directory + "/cleaned")
+    private let first = LogHarness.store(0)
+    private let cleaned = LogHarness.directory + "/cleaned"
 
     /// A log whose first store had a value, and whose second one its tombstone.
     init() throws {
