@@ -92,7 +92,7 @@ struct CompactionTests {
             harness.replica(0)?.raft.settings.messageEntriesMax = 1
             harness.drops = {
                 restarts && $0.message.to == harness.ids[3]
-                    && $0.entries.contains { $0.baseOffset >= Offset(4) }
+                    && $0.entries.contains { $0.baseOffset == Offset(4) }
             }
             let voters = Array(harness.ids.prefix(3))
             harness.perform(.changeMembers(voters: voters, learners: [harness.ids[3]]), at: 0)
