@@ -10,7 +10,7 @@ import pytest
 from clients import Client
 from damage import BATCH, FRAME_HEADER, FRAME_HEADER_SIZE, STORE_HEADER_SIZE
 from kafka_wire import NONE, Wire
-from server import refusal_of
+from server import eventually, refusal_of
 from test_wal import Keyed
 from transaction_clients import create, read, stable_offset
 from transaction_wire import Transactor, folder_of, settle
@@ -132,6 +132,21 @@ def test_a_lost_file_prevents_the_start_until_a_repair(make_server, name, is_del
     Client(server.channel()).produce(later, [b"later"])
     assert server.stop() == 0
     assert read(server.start(), later) == ["later"]
+
+
+def test_the_status_names_a_damaged_log_of_groups(make_server):
+    server = make_server()
+    used(server)
+    for store in (server.data / "groups").glob("*.store"):
+        store.write_bytes(b"")
+    server.start()
+
+    def status():
+        return subprocess.run([server.binary, "cluster", "status"], env=server.client_environment(),
+                              capture_output=True, text=True, timeout=60).stdout
+
+    eventually(lambda: "the log of consumer groups" in status())
+    assert str(server.data / "groups") in status()
 
 
 def test_missing_partitions_are_reported_and_their_offsets_not_used_again(make_server):

@@ -53,7 +53,9 @@ struct RepairReview {
 
     private func name(of failure: ServerReport.Failure) -> String {
         guard failure.topic != ServerReport.controller else { return "the metadata log" }
-        let topic = survey.cluster.topic(id: failure.topic)?.name ?? failure.topic.text
-        return "\(topic)-\(failure.partition)"
+        let topic = survey.cluster.topic(id: failure.topic)?.name
+        // A standalone server has no topic for it.
+        if topic == nil, failure.topic == .groupLog { return "the log of consumer groups" }
+        return "\(topic ?? failure.topic.text)-\(failure.partition)"
     }
 }

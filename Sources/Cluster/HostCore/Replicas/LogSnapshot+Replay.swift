@@ -28,7 +28,10 @@ extension LogSnapshot {
             do throws(LogError) {
                 result = try stable.read(from: offset, bytesMax: 1 << 20, verifying: true)
             } catch {
-                throw fault?(error) ?? Fault(error, of: name)
+                if let fault { throw fault(error) }
+                // A replay cannot go on after the damage, as the usual hint tells a consumer.
+                guard case .damaged(let damage) = error else { throw Fault(error, of: name) }
+                throw Fault(.dataLoss, "\(name): \(damage)")
             }
             if let segment = result.damagedIndex { damagedIndex(segment) }
             guard !result.batches.isEmpty else { return result.batches.nextOffset }

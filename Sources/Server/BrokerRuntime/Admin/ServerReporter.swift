@@ -3,6 +3,7 @@
 internal import Callers
 internal import ClusterCore
 internal import ControlCore
+internal import Coordinators
 internal import Disk
 internal import Faults
 internal import HostCore
@@ -21,6 +22,7 @@ final class ServerReporter: Sendable {
     private let settings: BrokerSettings
     private let queries: PartitionQueries
     private let access: AccessDirectory
+    private let groups: GroupCoordinator
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
     private let members: ServerRegistry?
@@ -30,11 +32,13 @@ final class ServerReporter: Sendable {
 
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
-        clients: ClientTable, gossip: (any ServerGossip)?, members: ServerRegistry?
+        groups: GroupCoordinator, clients: ClientTable, gossip: (any ServerGossip)?,
+        members: ServerRegistry?
     ) {
         self.settings = settings
         self.queries = queries
         self.access = access
+        self.groups = groups
         self.gossip = gossip
         self.members = members
         queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report)
@@ -145,7 +149,10 @@ final class ServerReporter: Sendable {
     /// The replicas here that are being repaired, and all others that have failed or are damaged.
     private func failures(besides repaired: [ServerReport.Failure]) -> [ServerReport.Failure] {
         let known = Set(repaired.map { GroupID(topic: $0.topic, partition: Int($0.partition)) })
-        return repaired
+        let unloaded = groups.loadFailure.map {
+            [ServerReport.Failure(topic: GroupsTopic.id, partition: 0, reason: $0.message)]
+        }
+        return repaired + (unloaded ?? [])
             + queries.catalog.all.flatMap(\.partitions).compactMap { partition in
                 let glance = partition.glance
                 guard glance.state == .failed || glance.state == .readOnly || glance.isDamaged,

@@ -171,7 +171,8 @@ public final class Broker: Sendable {
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
         reporter = ServerReporter(
-            settings, queries: queries, access: access, clients: clients, gossip: gossip,
+            settings, queries: queries, access: access, groups: groups, clients: clients,
+            gossip: gossip,
             members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(

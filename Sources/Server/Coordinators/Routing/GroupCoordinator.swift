@@ -132,6 +132,11 @@ public final class GroupCoordinator: Sendable {
         for coordinator in all { await coordinator.stop() }
     }
 
+    /// The reason why a standalone server cannot read its log; in a cluster the replicas report damage.
+    package var loadFailure: Fault? {
+        layout.ownLogs.isEmpty ? nil : coordinators.first?.loadFailure
+    }
+
     /// Deletes the offsets that were committed for a topic.
     package func topicDeleted(_ id: UInt128) {
         for coordinator in coordinators { coordinator.topicDeleted(id) }

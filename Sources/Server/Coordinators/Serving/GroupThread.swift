@@ -75,12 +75,12 @@ struct GroupThread {
             node.finishReplay(
                 logEnd: end ?? .zero, logSize: Int(clamping: log?.size ?? 0), at: now,
                 hasTopic: coordinator.topics.topicIDs.contains, into: &effects)
-            coordinator.endLoading(succeeded: true)
+            coordinator.endLoading(failure: nil)
             performEffects()
             passTopics(isConfirmed: false)
         } catch {
             node.abortReplay(because: error)
-            coordinator.endLoading(succeeded: false)
+            coordinator.endLoading(failure: error)
             logger.critical(
                 "cannot load consumer groups; consumers cannot join them",
                 metadata: [

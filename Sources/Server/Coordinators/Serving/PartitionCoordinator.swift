@@ -60,6 +60,7 @@ final class PartitionCoordinator: Sendable {
 
     private struct State {
         var phase = Phase.idle
+        var loadFailure: Fault?
         /// Accepted requests without a response yet.
         var requestCount = 0
         var requestsMade: UInt64 = 0
@@ -157,12 +158,16 @@ final class PartitionCoordinator: Sendable {
         ending?.join()
     }
 
-    /// Records whether the log could be read.
-    func endLoading(succeeded: Bool) {
+    /// Records that the log was read, or why it could not be.
+    func endLoading(failure: Fault?) {
         state.withLock { state in
-            if state.phase == .loading { state.phase = succeeded ? .serving : .failed }
+            guard state.phase == .loading else { return }
+            (state.phase, state.loadFailure) = (failure == nil ? .serving : .failed, failure)
         }
     }
+
+    /// The reason why the log could not be read.
+    var loadFailure: Fault? { state.withLock { $0.loadFailure } }
 
     /// Whether the log was read, and the coordinator was not retired.
     var isServing: Bool { state.withLock { $0.phase == .serving } }
