@@ -90,6 +90,18 @@ struct LostMarkersTests {
         #expect(!batches.isEmpty && batches.filtered(for: .committed).isEmpty)
     }
 
+    @Test("stay open while another replica can supply their marker")
+    func mended() throws {
+        log.put("a=1", in: first)
+        let marker = written { log.end(first, .commit) }
+        log.put("plain=1")
+        try zero(marker)
+        harness.settings.isMended = true
+        try harness.reopen()
+        try #require(log.hasDamagedEntries && !log.isReadOnly)
+        #expect(log.lastStableOffset == .zero)
+    }
+
     @Test("stay hidden if only their marker is lost, and are not part of the next transaction")
     func markerAlone() throws {
         log.put("a=1", in: first)
