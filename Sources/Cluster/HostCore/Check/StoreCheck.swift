@@ -155,7 +155,15 @@ package final class StoreCheck {
         if identity.contradicts(metadata.state, asMemberOf: membership?.cluster) {
             return Loss(StoreMark.fileName, in: path, "or cluster.id contradicts the metadata log")
         }
-        guard !isMember, let life = recordedLife, life != identity.replica.life else { return nil }
+        return foreignJournal
+    }
+
+    private var foreignJournal: Loss? {
+        // Only the records of a member's first replicas have the store's id.
+        let life = isMember ? record(of: .metadata)?.life : recordedLife
+        guard !isBeingReset, let life, let id = mark?.id, life != id.life(assignment: 1) else {
+            return nil
+        }
         return Loss(StoreMark.fileName, in: path, "is damaged, or hardstate is of another store")
     }
 
@@ -194,9 +202,12 @@ package final class StoreCheck {
 
     /// Throws for a loss that prevents a start.
     ///
-    /// A member finds a wrong identity later, by the committed events alone.
+    /// A member compares its identity with the metadata log later, by the committed events alone.
     func requireStartableStore() throws(Fault) {
         try refuse(isMember ? unreadable : losses)
+        // Without its records in the journal, it would take no event for committed.
+        guard let loss = foreignJournal else { return }
+        throw Fault(.dataLoss, loss.description, hint: Self.remedy)
     }
 
     /// Throws for a loss of a server that has never had another one; any other rejoins its cluster.

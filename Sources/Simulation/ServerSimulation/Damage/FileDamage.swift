@@ -129,6 +129,7 @@ struct FileDamage {
         }
         if harms.contains(where: { $0.target == .identity || $0.target == .disk }) {
             damage.mayBeRefused = true
+            world.refusableStores.append(process.identity.store)
         }
         if harms.contains(where: \.rollsBackVotes) { world.replicas.noteRollback(of: process) }
         (machine.damage, machine.wasDamaged) = (damage, true)

@@ -227,7 +227,7 @@ final class ClusterOperator {
         timeline.after(500) { [self] in keepUp() }
         giveUpIrreplaceable()
         // A damaged store comes back as its successor, without an operator.
-        let gone = abandoned + world.removedStores + world.emptiedStores
+        let gone = abandoned + world.removedStores + world.refusableStores
         let dead = world.deadServers.filter { number in
             !world.plan.repairs.damagesFiles
                 || state.server(number).map { gone.contains($0.store) } == true

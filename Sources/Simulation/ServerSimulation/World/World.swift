@@ -27,8 +27,8 @@ final class World {
     /// The stores of removed servers; a late request for admission can make one a member that never runs.
     private(set) var removedStores: [StoreID] = []
 
-    /// The damaged stores that were refused, and whose disks an operator has emptied.
-    private(set) var emptiedStores: [StoreID] = []
+    /// The stores whose identity was damaged; another one than their successor may take their place.
+    var refusableStores: [StoreID] = []
 
     /// Every process of the run: callbacks may outlive one.
     private var processes: [ServerProcess] = []
@@ -276,7 +276,6 @@ final class World {
         timeline.trace("\(machine.name) gets an empty disk: \(reason)")
         timeline.mark(.damageRefused)
         crash(machine, .kill, downFor: 300)
-        emptiedStores += history.state.servers.filter { $0.name == machine.name }.map(\.store)
         machine.replaceDisk(seed: random.next())
         machine.damage?.mayBeRefused = false
     }

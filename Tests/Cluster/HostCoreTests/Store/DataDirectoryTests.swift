@@ -4,6 +4,7 @@ import ClusterCore
 import Disk
 import Faults
 import HostCore
+import RaftCore
 import Records
 import Replication
 import SimulatedDisk
@@ -83,6 +84,21 @@ struct DataDirectoryTests {
             _ = try directory.openJournal()
         }
         #expect(DamagedStore(directory).explains(fault))
+    }
+
+    @Test("has a member rejoin whose id is lost, although no event is known to be committed")
+    func lostID() throws {
+        let directory = try open()
+        let life = NodeIdentity(store: directory.storeID).replica.life
+        try directory.openJournal().append([
+            HardStateRecord(group: .metadata, life: life, state: HardState())
+        ])
+        try directory.write(StoreMembership(cluster: StoreID(rawValue: 1), server: 2))
+        _ = try directory.openJournal()
+        try disk.remove("/data/store.id")
+        let other = try open(newID: 8)
+        let fault = try #require(throws: Fault.self) { _ = try other.openJournal() }
+        #expect(DamagedStore(other).explains(fault))
     }
 
     @Test("takes no step of a store's replacement that would let it start without its votes")
