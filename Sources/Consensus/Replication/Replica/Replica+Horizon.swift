@@ -79,6 +79,7 @@ extension Replica {
         case .take: return true
         case .wait: return false
         case .rebuild(let horizon):
+            hasMissedPurge = true
             throw .damaged(
                 Damage(
                     offsets: 0..<0, path: log.directory, position: 0,

@@ -66,6 +66,8 @@ public final class Replica {
     /// The clean offsets that the other members have told a leader, and the term in which they did.
     var cleanOffsets: (term: Term, members: [ReplicaID: Offset]) = (.zero, [:])
     var purgeGuard: PurgeGuard
+    /// Whether the replica has stopped because its log ends below its leader's horizon.
+    package internal(set) var hasMissedPurge = false
     var cache: EntryCache
     /// The size by which the log may exceed its retention for a live follower, in bytes.
     let lagBytesMax: UInt64

@@ -90,7 +90,8 @@ extension LogThread {
     }
 
     private func observeFailure(of log: PartitionReplica) {
-        guard let failure = log.takeFailure() else { return }
+        // The disk is sound after a missed purge, and the rebuild reports the reason.
+        guard let failure = log.takeFailure(), !log.replica.hasMissedPurge else { return }
         if failure.reason == .noSpace { disk.noteFull() }
         if log.isRevivable {
             disk.observe(.resourcesLacking(log.partition, failure))

@@ -38,8 +38,6 @@ final class ReplicaCallers {
     var readEnd = Offset.zero
     /// The same for the ``TransactionLedger``.
     var stableEnd = Offset.zero
-    /// Whether the replica has stopped because its log ends below its leader's horizon.
-    var hasMissedPurge = false
     /// The number of the core's inputs at the last check of the invariants.
     var checkedInputs: UInt64?
     var admissions = ReplicaAdmissions<Append>()

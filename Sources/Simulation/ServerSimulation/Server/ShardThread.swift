@@ -493,10 +493,9 @@ final class ShardThread {
             process.trace("\(callers.spec.name): \(event)")
             guard !process.machine.isDamaged, !process.machine.isLost else { return }
             process.timeline.fail("\(replica.name) has sound files, and \(event)")
-        case .failed(.damaged(let damage)) where damage.path == replica.log.directory:
+        case .failed where replica.hasMissedPurge:
             process.trace("\(callers.spec.name): \(event)")
             process.timeline.mark(.purgeMissed)
-            callers.hasMissedPurge = true
             // A copy that a restart has interrupted begins again.
             guard !process.machine.wasDamaged, !process.machine.isLost,
                 callers.spec.folder?.assignment == 1
@@ -529,7 +528,7 @@ final class ShardThread {
         for replica in host.node.sortedReplicas where !replica.isSyncing {
             guard let failure = replica.log.failure, let callers = replica.callers else { continue }
             let isPlanned =
-                process.machine.isDamaged || process.machine.isDiskFailing || callers.hasMissedPurge
+                process.machine.isDamaged || process.machine.isDiskFailing || replica.hasMissedPurge
             // A damaged log may have lost the entries that name the other members.
             let placed = world.history.state.placement(of: replica.group)?.replicas.count ?? 0
             if !failure.isPassing, replica.hasCopies || placed > 1, isPlanned { continue }
