@@ -82,6 +82,11 @@ struct DebugVerifyCommand: Verb {
         for loss in logs.losses { session.console.say("damaged: \(loss)") }
         for damage in reports.flatMap(\.damages) { session.console.say("damaged: \(damage)") }
         for loss in losses { session.console.say("damaged: \(loss)") }
+        for report in reports where report.mayHaveOlderStores {
+            session.console.say(
+                "warning: \(report.directory)/cleaned is lost or does not match the stores, which "
+                    + "may have deleted keys; a replica beside two other voters is rebuilt")
+        }
         let hint = advice(isInCluster: logs.isInCluster)
         let damaged = reports.filter { !$0.isSound }
         guard damaged.isEmpty else {

@@ -14,6 +14,7 @@ package struct StoredLog: Sendable {
     var group: UInt64?
     /// The extent that the journal records as durable.
     var vouched = DurableExtent.none
+    var purge = PurgeExtent.none
     /// Whether the folder must exist, and whether it must have files.
     var (needsFolder, needsFiles) = (false, false)
 
@@ -35,7 +36,8 @@ package struct StoredLog: Sendable {
         }
         guard names?.isEmpty ?? true else {
             return try LogVerifier.verify(
-                directory: path, group: group, on: files, vouched: vouched, progress: progress)
+                directory: path, group: group, on: files, vouched: vouched, purge: purge,
+                progress: progress)
         }
         var report = LogVerifier.Report(directory: path)
         if needsFiles || vouched != .none || needsFolder && names == nil {
@@ -90,7 +92,7 @@ extension StoreCheck {
             guard !trustsID || mark?.id.life(assignment: assignment) == record.life else {
                 return log
             }
-            (log.vouched, log.needsFolder) = (record.durable, true)
+            (log.vouched, log.purge, log.needsFolder) = (record.durable, record.purge, true)
             return log
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]

@@ -26,7 +26,7 @@ extension StorageEvent {
         case .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
         case .diskNotMeasured, .diskLow, .reserveNotHeld, .reserveNotReleased, .strayFile,
-            .checkpointLost, .datedInFuture, .clockIsWrong, .housekeepingFailed,
+            .checkpointLost, .cleaningStateLost, .datedInFuture, .clockIsWrong, .housekeepingFailed,
             .segmentsNotRemoved, .folderNotRemoved, .indexNotRebuilt, .compactionFailed:
             .warning
         case .diskFull, .closingFailed, .resourcesLacking, .lastAppendFailed, .scrubFailed: .error
@@ -61,6 +61,8 @@ extension StorageEvent {
             "truncated a torn tail that was never acknowledged under durability fsync"
         case .strayFile: "unexpected file"
         case .checkpointLost: "the checkpoint was lost; scanned the entire log"
+        case .cleaningStateLost:
+            "the file cleaned is lost or does not match the stores, which may have deleted keys"
         case .damaged: "the partition is damaged and read-only until it is repaired"
         case .openingFailed: "cannot open a partition"
         case .reopened: "reopened a partition"
@@ -115,7 +117,8 @@ extension StorageEvent {
         case .journalRewritten(let error): ["error": "\(error)"]
         case .journalFailed(let error):
             ["error": "\(error)", "err_code": "\(ErrorCode.storageFailed.text)"]
-        case .checkpointLost(let partition), .reopened(let partition):
+        case .checkpointLost(let partition), .cleaningStateLost(let partition),
+            .reopened(let partition):
             ["partition": "\(partition.name)"]
         case .tornTailCut(let partition, let bytes):
             ["partition": "\(partition.name)", "bytes": "\(bytes)"]

@@ -47,6 +47,7 @@ enum StorageEvent: Sendable {
     case tornTailCut(Partition, bytes: UInt64)
     case strayFile(Partition, name: String)
     case checkpointLost(Partition)
+    case cleaningStateLost(Partition)
     /// Recovery found damage, and made the partition read-only.
     case damaged(Partition, Damage)
     case openingFailed(Partition, Fault)

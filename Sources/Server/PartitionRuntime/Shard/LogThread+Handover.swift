@@ -30,7 +30,7 @@ extension LogThread.Handover {
             let replica = try spec.open(
                 in: partition.disk.directory, record: record, now: partition.disk.clock.now,
                 seed: random.next())
-            if spec.folder != nil { report(replica.log.recovery, of: partition) }
+            if spec.folder != nil { reportRecovery(of: replica.log, in: partition) }
             return Self(
                 log: PartitionReplica(
                     partition: partition, replica: replica, spec: spec, isSucceeding: isSucceeding))
@@ -48,8 +48,9 @@ extension LogThread.Handover {
         log.abandon(.stopping)
     }
 
-    private static func report(_ recovery: RecoveryReport, of partition: Partition) {
-        let disk = partition.disk
+    private static func reportRecovery(of log: Log, in partition: Partition) {
+        let (recovery, disk) = (log.recovery, partition.disk)
+        if log.mayHaveOlderStores { disk.observe(.cleaningStateLost(partition)) }
         if recovery.cutBytes > 0 {
             disk.observe(.tornTailCut(partition, bytes: recovery.cutBytes))
         }

@@ -54,9 +54,17 @@ struct CleaningState: Sendable, Equatable {
         return stores.dropFirst(place).first.flatMap { $0.baseOffset == baseOffset ? $0 : nil }
     }
 
-    /// Whether this is the state of a log with a first cleaned store, and not that of another copy.
-    func belongs(to first: StoreHeader) -> Bool {
-        stores.isEmpty || version(at: first.baseOffset)?.leads(to: first) == true
+    /// Reads the file; `nil` also if it does not describe these stores, as if some are of another copy.
+    static func read(
+        in directory: String, describing headers: [StoreHeader], on fileSystem: any FileSystem
+    ) throws(FileError) -> CleaningState? {
+        guard let last = headers.last(where: \.isCleaned), let end = last.cleaned?.nextOffset,
+            let state = try read(in: directory, group: last.group, on: fileSystem),
+            state.cleanOffset <= end
+        else { return nil }
+        let listed = headers.filter { $0.baseOffset < state.cleanOffset && !state.stores.isEmpty }
+        return listed.allSatisfy { state.version(at: $0.baseOffset)?.leads(to: $0) == true }
+            ? state : nil
     }
 
     /// Replaces the file, durably.

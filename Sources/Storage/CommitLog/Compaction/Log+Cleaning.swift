@@ -60,9 +60,7 @@ extension Log {
     /// Takes the extent that the owner has recorded before the log was opened.
     package func resumeCleaning(from recorded: PurgeExtent) {
         noteCleaning(horizon: recorded.horizon, highest: .zero)
-        cleaning.isOutdated =
-            recorded.isCleaned
-            && min(recorded.horizon, nextOffset) > max(cleanOffset, logStartOffset)
+        cleaning.isOutdated = recorded.exceeds(max(cleanOffset, logStartOffset), end: nextOffset)
     }
 
     /// Whether tombstones are kept because some replica has not cleaned past them.
@@ -96,13 +94,13 @@ extension Log {
     }
 
     func loadCleaningState() throws(LogError) {
-        guard let first = closed.first(where: \.isCleaned)?.header,
-            let end = closed.last(where: \.isCleaned)?.header.cleaned?.nextOffset
-        else { return }
+        // Retention removes stores in any order, so those before the log start may be of any age.
+        let headers = closed.indices.filter { header(after: $0).baseOffset > logStartOffset }
+            .map { closed[$0].header }
         let found = try onDisk { () throws(FileError) in
-            try CleaningState.read(in: directory, group: group, on: fileSystem)
+            try CleaningState.read(in: directory, describing: headers, on: fileSystem)
         }
-        if let found, found.cleanOffset <= end, found.belongs(to: first) { cleaning = found }
+        if let found { cleaning = found }
     }
 
     // MARK: Planning

@@ -19,6 +19,11 @@ package struct PurgeExtent: Sendable, Equatable {
         self.isCleaned = isCleaned
     }
 
+    /// Whether the log had cleaned further than its files say, which leaves their versions unknown.
+    func exceeds(_ cleanOffset: Offset, end: Offset) -> Bool {
+        isCleaned && min(horizon, end) > cleanOffset
+    }
+
     /// The extent of a log that has all its tombstones.
     package static let none = PurgeExtent(horizon: .zero, isCleaned: false)
 }

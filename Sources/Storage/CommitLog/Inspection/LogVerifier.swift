@@ -29,6 +29,8 @@ public enum LogVerifier {
         public var strayNames: [String] = []
         /// Whether no valid checkpoint exists.
         public var checkpointIsLost = false
+        /// See ``Log/mayHaveOlderStores``.
+        package var mayHaveOlderStores = false
 
         /// Whether all acknowledged records are readable.
         public var isSound: Bool { damages.isEmpty }
@@ -55,6 +57,7 @@ public enum LogVerifier {
     /// Verifies a log whose group hash is known, so that all its files may be missing.
     package static func verify(
         directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent,
+        purge: PurgeExtent = .none,
         progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> Report {
         var recovery = try LogRecovery(
@@ -66,11 +69,17 @@ public enum LogVerifier {
         report.damages = recovery.report.damages
         report.strayNames = recovery.report.strayNames
         report.checkpointIsLost = recovery.report.checkpointWasLost
-        let start = recovery.checkpoint?.logStartOffset ?? .zero
+        let start = recovery.checkpoint?.logStartOffset ?? vouched.start
         let first = recovery.survey.stores.first?.header.baseOffset ?? .zero
         let low = max(start, first).rawValue
         report.offsets = low..<max(low, verdict.nextOffset.rawValue)
         let stores = recovery.found.map(\.store)
+        let headers = stores.dropFirst(recovery.survey.firstStore(from: start) ?? 0).map(\.header)
+        let cleaning = try onDisk { () throws(FileError) in
+            try CleaningState.read(in: directory, describing: headers, on: fileSystem)
+        }
+        report.mayHaveOlderStores = purge.exceeds(
+            max(cleaning?.cleanOffset ?? .zero, Offset(low)), end: verdict.nextOffset)
         report.byteCount = stores.reduce(0) { $0 + $1.fileSize }
         report.tornBytes = torn(recovery, verdict)
         let total = report.byteCount

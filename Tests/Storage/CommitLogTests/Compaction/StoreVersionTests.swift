@@ -71,14 +71,20 @@ struct StoreVersionTests {
         #expect(!harness.log.mayHaveOlderStores)
     }
 
-    @Test("of the file cleaned count for nothing in another copy of the log")
-    func foreignState() throws {
+    @Test("of any store are noticed if they come from another copy of the log", arguments: [0, 1])
+    func foreignStore(place: Int) throws {
+        let recorded = harness.log.purgeExtent
         let state = try CleaningState.read(
             in: LogHarness.directory, group: LogHarness.group, on: harness.disk)
         var other = try #require(state)
-        other.stores[0].salt ^= 1 << 63
+        other.stores[place].salt ^= 1 << 63
         harness.disk.mutate(cleaned) { $0 = other.encoded(group: LogHarness.group) }
+        let report = try LogVerifier.verify(
+            directory: LogHarness.directory, group: LogHarness.group, on: harness.disk,
+            vouched: .none, purge: recorded)
         try harness.reopen()
+        harness.log.resumeCleaning(from: recorded)
+        #expect(report.mayHaveOlderStores && harness.log.mayHaveOlderStores)
         #expect(harness.log.recovery.damages.isEmpty && harness.log.cleanOffset == .zero)
     }
 
