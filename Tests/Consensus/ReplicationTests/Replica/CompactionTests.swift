@@ -268,6 +268,26 @@ struct CompactionTests {
         #expect(records.map(\.offset.rawValue) == [5 * Int64(Int32.max) + 1_995_001])
     }
 
+    @Test("repair a damaged entry although the group falls quiet between two attempts")
+    func repairInQuietGroup() throws {
+        let harness = try makeGroup()
+        harness.write(["key=damaged", "key=2"])
+        harness.settings.quietTicks = 2
+        for number in 0..<2 { harness.replica(number)?.raft.settings.quietTicks = 2 }
+        let store = "/store/log/00000000000000000000.store"
+        let bytes = try #require(harness.disks[2].contents(store))
+        harness.crash(2)
+        harness.disks[2].flipBit(
+            store, at: try #require(bytes.firstRange(of: Array("damaged".utf8))).lowerBound)
+        try harness.start(2)
+        harness.drops = { if case .repair = $0.message.body { true } else { false } }
+        harness.run(ticks: 200)
+        try #require(harness.replica(2)?.log.hasDamagedEntries == true)
+        harness.drops = { _ in false }
+        harness.run(ticks: 300)
+        #expect(harness.replica(2)?.log.hasDamagedEntries == false)
+    }
+
     @Test(
         "repair a damaged entry in place only while the leader has it whole",
         arguments: [true, false])
