@@ -33,12 +33,13 @@ struct UnopenedSearchTests {
         besides open: [RemainingReplica], paths: [String], fault: Fault? = nil
     ) throws -> [String] {
         let disk = SimulatedFileSystem(modelsPowerCuts: false)
-        for path in [""] + paths { try disk.createDirectory("/data" + path) }
         var identity = NodeIdentity(store: StoreID(rawValue: 1))
         identity.server = 1
+        let directory = try DataDirectory("/data", on: disk, newID: identity.store)
+        for path in paths { try disk.createDirectory("/data" + path) }
         let context = ControlContext(
             ControlSettings(name: "s1", identity: identity, layout: .clustered),
-            directory: try DataDirectory("/data", on: disk, newID: identity.store),
+            directory: directory,
             now: NodeTime(wall: .none, milliseconds: 0), seed: 1)
         var state = ClusterState()
         state.apply(.server(.found(store: identity.store, name: "s1")))
