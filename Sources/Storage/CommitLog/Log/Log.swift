@@ -201,8 +201,7 @@ public final class Log {
             directory: directory, group: group, fileSystem: fileSystem, segments: segments,
             nextIndex: result.nextIndex, checkpoint: result.checkpoint, termHistory: termHistory,
             limits: settings.producerLimits, now: now, isReadOnly: !result.isUsable,
-            refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty,
-            isMended: settings.isMended && result.isUsable
+            refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty
         ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
         if state == .open { dropBelowHoles() }

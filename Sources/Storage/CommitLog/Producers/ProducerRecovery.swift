@@ -29,8 +29,6 @@ struct ProducerRecovery {
     var isReadOnly = false
     /// Whether unknown damage that may hide a marker is an error, so that the log is copied from another replica.
     var refusesDamage = false
-    /// Whether other replicas supply damaged entries, so that only those which a repair has given up are lost.
-    var isMended = false
     /// The longest time, in milliseconds, that may pass between two segments.
     ///
     /// A clock that jumps ahead begins a new segment, whose frames may be as young as those before.
@@ -138,7 +136,7 @@ struct ProducerRecovery {
         var (index, offset) = (start.index, max(start.offset, tables.transactions.aborted.end))
         var (lost, gapsEnd) = (LostMarkers(), Offset.zero)
         func noteLoss(before next: LogIndex, _ nextOffset: Offset, _ table: TransactionTable) {
-            guard next > index, !isMended || gapsEnd > offset else { return }
+            guard next > index else { return }
             lost.noteLoss(
                 entryCount: next.distance(from: index),
                 offsetCount: nextOffset.distance(from: offset), in: table)
@@ -163,10 +161,8 @@ struct ProducerRecovery {
                 let header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
                 if try !Self.note(frame, header, of: walk, in: &tables.transactions, &lost) {
                     try noteDamage(in: segment, at: walk.position, tables.transactions)
-                    if !isMended {
-                        lost.noteLoss(
-                            entryCount: 1, offsetCount: frame.recordCount, in: tables.transactions)
-                    }
+                    lost.noteLoss(
+                        entryCount: 1, offsetCount: frame.recordCount, in: tables.transactions)
                 }
                 tables.transactions.settle(through: committed)
                 guard let header, header.isOfProducer, segment.baseOffset >= recent else {
