@@ -61,9 +61,10 @@ final class StopPermits {
 
     private func hasMajority(_ leader: Replica, without member: ReplicaID) -> Bool {
         let raft = leader.raft
-        // A rebuilt replica votes only after a heartbeat has told it the commit index.
+        // A rebuilt replica votes only after a heartbeat has told it the commit index. A quiet group has
+        // had that heartbeat, and counts no ticks.
         let steady = raft.followers.filter {
-            $0.isInSync && $0.closeTicks >= raft.settings.electionTicks / 2
+            $0.isInSync && (raft.isQuiet || $0.closeTicks >= raft.settings.electionTicks / 2)
         }
         let staying = (steady.map(\.id) + [leader.id]).filter {
             $0 != member && !isHeld(by: $0, from: leader)

@@ -4,10 +4,10 @@ import ClusterCore
 import Faults
 import RaftCore
 import Records
-import Replication
 import Testing
 
 @testable import HostCore
+@testable import Replication
 
 @Suite("The permits for unsound replicas to stop")
 struct StopPermitsTests {
@@ -47,6 +47,19 @@ struct StopPermitsTests {
         for server in servers.dropFirst() {
             #expect(try ask(leader, for: server, in: cluster) == [])
         }
+    }
+
+    @Test("are given in a group that fell quiet as soon as its followers were in sync")
+    func quiet() throws {
+        let cluster = try cluster(unsound: [])
+        cluster.replica(2).raft.settings.quietTicks = 1
+        _ = try cluster[1].respond(to: .transfer(group, to: 2))
+        cluster.run(seconds: 2)
+        let raft = cluster.replica(2).raft
+        try #require(
+            raft.isQuiet
+                && raft.followers.allSatisfy { $0.closeTicks < raft.settings.electionTicks / 2 })
+        #expect(try ask(2, for: 3, in: cluster).count == 1)
     }
 
     @Test("count while their response is delayed, and are repeated if it is lost")
