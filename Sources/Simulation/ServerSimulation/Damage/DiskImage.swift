@@ -25,7 +25,9 @@ struct DiskImage {
                     DiskImage(
                         disk: process.machine.disk.copy(seed: 0), store: process.identity.store,
                         start: process.membership?.start,
-                        hasOnlyVoter: process.shards.replicas.contains(where: \.isAlone)))
+                        hasOnlyVoter: process.shards.replicas.contains {
+                            $0.raft.configuration.voters == [$0.id]
+                        }))
             }
             keepTaking(in: world, random)
         }
