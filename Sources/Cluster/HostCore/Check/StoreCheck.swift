@@ -159,8 +159,8 @@ package final class StoreCheck {
     }
 
     private var foreignJournal: Loss? {
-        // Only the records of a member's first replicas have the store's id.
-        let life = isMember ? record(of: .metadata)?.life : recordedLife
+        // The records of replicas that came later have other lives.
+        let life = record(of: .metadata)?.life
         guard !isBeingReset, let life, let id = mark?.id, life != id.life(assignment: 1) else {
             return nil
         }
