@@ -76,6 +76,10 @@ struct BatchReader {
                 throw .file(
                     FileError(.read, segment.store.path, code: 0, reason: .inputOutput))
             }
+            let stop = position + UInt64(consumed)
+            if frameLengthNeeded > 0, stop + UInt64(frameLengthNeeded) > segment.size {
+                flaw = (.cutShort, stop)
+            }
             if let flaw {
                 guard !cachedOnly else { return nil }
                 guard let next = try positionBehind(flaw.position, flaw.reason) else { return nil }
@@ -84,7 +88,7 @@ struct BatchReader {
             }
             // Skip damage that was found when the log was opened, since `damages` reports it.
             guard consumed > 0 || frameLengthNeeded > count else { return nil }
-            position += UInt64(consumed)
+            position = stop
             chunkSize = max(chunkSize, frameLengthNeeded)
         }
         return nil
