@@ -4,12 +4,16 @@
 It waits a minute for its admission. In a file of its own, the test runs beside the other repairs.
 """
 
+import os
 import shutil
+import struct
 
 import pytest
+from confluent_kafka import Producer
 
-from damage import METADATA_LOG
+from damage import METADATA_LOG, Replica
 from repairs import SECONDS, halt, unstarted  # noqa: F401
+from server import eventually
 
 
 def test_a_server_with_an_only_replica_and_damaged_state_stops_and_moves_nothing(unstarted):
@@ -58,4 +62,41 @@ def test_a_server_with_a_wrong_identity_removes_no_replica(unstarted, fault):
     assert sorted((victim.data / "partitions").iterdir()) == folders
     identity.write_text(saved)
     victim.start()
+    cluster.check_records(logs)
+
+
+def test_a_survivor_without_its_pinned_entries_takes_the_cluster_on_after_a_repair(unstarted):
+    survivor = unstarted.servers[1]
+    survivor.settings["wal.size"] = "0"
+    cluster = unstarted.start()
+    [log] = logs = cluster.topic("orders")
+    cluster.lead({log: 1})
+    cluster.write(logs, 5)
+    cluster.wait_until_healed([METADATA_LOG, log])
+    producer = Producer({"bootstrap.servers": survivor.kafka, "retries": 0, "log_level": 0})
+    producer.list_topics(log.topic, SECONDS)
+    for server in cluster.others(survivor):
+        server.crash()
+    producer.produce(log.topic, b"never committed", partition=0)
+
+    def is_pinned():
+        journal = (survivor.data / "hardstate").read_bytes()
+        own = [record for record in struct.iter_unpack(">12xI16s56xQ32x", journal)
+               if record[1].hex() == log.folder(survivor.data).name[:32]]
+        last = Replica(log.folder(survivor.data)).batches()[-1]
+        return last.end_offset == 6 and own[-1][0] + own[-1][2] == last.entry_index and last
+    last = eventually(is_pinned, SECONDS, "that the journal has the last entry")
+    survivor.crash()
+    producer.purge()
+    os.truncate(last.store, last.position)
+    (last.store.parent / "checkpoint").unlink()
+
+    assert "synced entries are missing" in cluster.run("debug", "verify", survivor.data).stdout
+    assert cluster.run("debug", "repair", survivor.data, "--yes").returncode == 0
+    assert cluster.run("debug", "verify", survivor.data).returncode == 0
+    survivor.start()
+    eventually(lambda: "recover 2 3 --yes" in cluster.run("cluster", "recover").stdout, SECONDS)
+    recovered = cluster.run("cluster", "recover", "2", "3", "--yes")
+    assert recovered.returncode == 0, recovered.stdout
+    cluster.write(logs, 1)
     cluster.check_records(logs)

@@ -90,7 +90,12 @@ public struct Raft: Sendable {
     var mayHaveLostEntries: Bool
     /// Whether the log is a new copy that has not caught up yet.
     public internal(set) var isRebuilding: Bool
-    let formerMembers: [ReplicaID]
+    /// Replicas to wake that the configuration may not name.
+    var formerMembers: [ReplicaID]
+    /// The last entry that no leader may replace: see ``pinDurable()``.
+    var pinnedIndex: LogIndex
+    /// Whether a leader waits for ``unpin()``.
+    package internal(set) var isPinBlocking = false
     var damaged: RepairQueue
     /// The snapshot being installed.
     var installing: Snapshot?
@@ -126,7 +131,9 @@ public struct Raft: Sendable {
         damaged = RepairQueue(start.damaged)
         isRebuilding = start.isRebuilding
         formerMembers = start.formerMembers
+        pinnedIndex = start.pinnedIndex
         mayHaveLostEntries = start.mayHaveLostEntries || start.isRebuilding
+        if pinnedIndex > lastIndex, mayAbstain { mayHaveLostEntries = true }
         // The log may have been synced before the journal. This replica cast no vote in a term that
         // only the log knows; save that term before sending any message in it.
         if entries.lastTerm > hardState.term {

@@ -29,6 +29,8 @@ public struct RaftStart: Sendable, Equatable {
     ///
     /// The replica neither votes nor leads until it has caught up, whichever members its log names.
     public var isRebuilding = false
+    /// The last entry that the owner has recorded after ``Raft/pinDurable()``.
+    package var pinnedIndex = LogIndex.zero
     /// The members that the earlier copy knew, if any.
     public var formerMembers: [ReplicaID] = []
 

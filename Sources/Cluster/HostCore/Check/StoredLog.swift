@@ -15,6 +15,9 @@ package struct StoredLog: Sendable {
     /// The extent that the journal records as durable.
     var vouched = DurableExtent.none
     var purge = PurgeExtent.none
+    var pinned = LogIndex.zero
+    /// Whether a start rebuilds the log if it may have older stores.
+    var hasTwoOtherVoters = false
     /// Whether the folder must exist, and whether it must have files.
     var (needsFolder, needsFiles) = (false, false)
 
@@ -35,9 +38,16 @@ package struct StoredLog: Sendable {
             throw .file(error)
         }
         guard names?.isEmpty ?? true else {
-            return try LogVerifier.verify(
+            var report = try LogVerifier.verify(
                 directory: path, group: group, on: files, vouched: vouched, purge: purge,
-                progress: progress)
+                pinned: pinned, progress: progress)
+            guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
+            report.mayHaveOlderStores = false
+            report.damages.append(
+                Damage(
+                    offsets: 0..<0, path: path + "/cleaned", position: 0,
+                    reason: "the file is lost or does not match the stores"))
+            return report
         }
         var report = LogVerifier.Report(directory: path)
         if needsFiles || vouched != .none || needsFolder && names == nil {
@@ -65,7 +75,14 @@ package struct StoredLog: Sendable {
         } catch {
             throw .file(error)
         }
-        return try LogRepair.repair(directory: path, group: group, on: files, vouched: vouched)
+        let report = try LogRepair.repair(
+            directory: path, group: group, on: files, vouched: vouched)
+        guard pinned > vouched.index else { return report }
+        // The journal does not have the offsets of pinned entries, so a gap without any replaces them.
+        var extent = vouched
+        extent.index = pinned
+        _ = try LogRepair.repair(directory: path, group: group, on: files, vouched: extent)
+        return report
     }
 }
 
@@ -93,6 +110,7 @@ extension StoreCheck {
                 return log
             }
             (log.vouched, log.purge, log.needsFolder) = (record.durable, record.purge, true)
+            log.pinned = record.pinnedIndex
             return log
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]
@@ -109,15 +127,16 @@ extension StoreCheck {
             var log = log(
                 "partitions/" + folder.name, folder.group,
                 folder.topic.groupHash(partition: folder.partition), assignment: folder.assignment)
-            log.needsFiles = log.needsFolder && assigned[folder] == true
+            log.needsFiles = log.needsFolder && assigned[folder]?.hasCopies == true
+            log.hasTwoOtherVoters = assigned[folder]?.otherVoterCount ?? 0 >= 2
             if log.needsFolder || present.contains(folder) { logs.append(log) }
         }
         return logs
     }
 
-    /// The replicas that the metadata log assigns to this server, and whether others have copies.
-    private var assignedFolders: [ReplicaFolder: Bool] {
-        var folders: [ReplicaFolder: Bool] = [:]
+    /// The replicas that the metadata log assigns to this server, with those of other servers.
+    private var assignedFolders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] {
+        var folders: [ReplicaFolder: (hasCopies: Bool, otherVoterCount: Int)] = [:]
         let server = membership?.server ?? ClusterState.founder
         for topic in metadata.state.topics {
             for (number, placement) in topic.placements.enumerated() {
@@ -126,7 +145,9 @@ extension StoreCheck {
                 }
                 let folder = ReplicaFolder(
                     topic: topic.id, partition: number, assignment: own.assignment)
-                folders[folder] = placement.replicas.count > 1
+                folders[folder] = (
+                    placement.replicas.count > 1, placement.wanted.voters.count { $0 != server }
+                )
             }
         }
         return folders

@@ -77,8 +77,7 @@ package final class ReplicaRepairs {
         if replica.needsRebuild {
             guard replica.raft.configuration.voters != [replica.id] || replica.raft.isRebuilding
             else { return }
-            let damage = replica.log.recovery.damages.first
-            condemn(replica.group, because: damage?.description ?? "entries are lost")
+            condemn(replica.group, because: lossDescription(of: replica))
             stop([replica.group])
         } else if replica.log.mayHaveOlderStores,
             replica.raft.configuration.voters.count(where: { $0 != replica.id }) >= 2
@@ -111,7 +110,12 @@ package final class ReplicaRepairs {
                 because: "entry \(index) is damaged, and the other replicas have compacted it")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             cases[replica.group, default: Case()].isRebuilding = true
-            work.append(.mark(replica.group))
+            // The journal is the mark of lost pinned entries, and `debug repair` can make up for them.
+            if !replica.raft.lacksPinnedEntries { work.append(.mark(replica.group)) }
+        case .roleChanged(let report) where report.leader != nil && replica.needsRebuild:
+            // The lost entries have named the other voters.
+            guard hasPeers, report.role == .follower else { return }
+            condemn(replica.group, because: lossDescription(of: replica))
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, cases[replica.group]?.flaw == nil else { return }
             cases[replica.group] = Case(flaw: "\(path) \(reason)", isContradicted: true)
@@ -121,6 +125,10 @@ package final class ReplicaRepairs {
             hasNews = true
         default: break
         }
+    }
+
+    private func lossDescription(of replica: Replica) -> String {
+        replica.log.recovery.damages.first?.description ?? "entries are lost"
     }
 
     private func condemn(_ group: GroupID, because reason: String) {

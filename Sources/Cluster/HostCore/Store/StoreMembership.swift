@@ -47,6 +47,9 @@ extension StoreMembership {
                 lineage.starts.count == starts.count
             else { return nil }
             self.lineage = lineage
+            // The file has no checksum. With a lower incarnation, the next start would pass for a copy's.
+            self.start.incarnation = lineage.starts.map(\.incarnation).reduce(
+                start.incarnation, max)
         case Self.earlierHead[...] where lines.count == 5:
             // Earlier starts are older than any that this server asks the cluster to record.
             lineage = StartLineage(since: start)
@@ -58,7 +61,7 @@ extension StoreMembership {
 extension StartID {
     fileprivate init?(_ fields: ArraySlice<Substring>) {
         guard fields.count == 2, let incarnation = fields.first.flatMap({ UInt64($0) }),
-            let mark = fields.last.flatMap({ UInt64($0, radix: 16) })
+            incarnation < .max, let mark = fields.last.flatMap({ UInt64($0, radix: 16) })
         else { return nil }
         self.init(incarnation: incarnation, mark: mark)
     }

@@ -12,7 +12,7 @@ extension Raft {
         guard !damaged.preventsLeading else { return false }
         if isStalled && !isAlone { return false }
         if case .leader = state { return false }
-        return !abstains
+        return isAlone || !hasLostEntries
     }
 
     /// Whether the replica is a voter, or is one until its pending removal is committed.
@@ -31,10 +31,9 @@ extension Raft {
         configuration.voters == [id] && !configuration.isJoint && !isRebuilding
     }
 
-    /// Whether the replica may have lost entries that it acknowledged, and so must not vote.
-    var abstains: Bool { !isAlone && hasLostEntries }
-
     /// Whether the replica may lack entries that it acknowledged, or does not know their terms.
+    ///
+    /// It votes for no other replica, even if its log names no other voter: lost entries may do so.
     package var hasLostEntries: Bool {
         mayHaveLostEntries || damaged.hasUnknownTerms
     }
@@ -94,7 +93,7 @@ extension Raft {
     mutating func receive(
         _ request: VoteRequest, of message: Message, into effects: inout [Effect]
     ) {
-        guard !abstains else {
+        guard !hasLostEntries else {
             marks.insert(.abstained)
             return
         }

@@ -152,6 +152,8 @@ extension Raft {
     }
 
     mutating func storageFailed(into effects: inout [Effect]) {
+        // The entries that name the leader may be lost.
+        if let leader { formerMembers.append(leader) }
         // Fail the pending requests, then promise nothing more.
         nameSuccessor(into: &effects)
         becomeFollower(in: term, of: nil, because: .storageFailed, into: &effects)

@@ -43,7 +43,7 @@ extension Raft {
     private mutating func grant(
         _ early: ElectionClock.EarlyRequest, into effects: inout [Effect]
     ) -> Bool {
-        guard early.term > term, isUpToDate(early.request), !abstains else { return false }
+        guard early.term > term, isUpToDate(early.request), !hasLostEntries else { return false }
         marks.insert(.earlyPreVoteGranted)
         send(
             .voteReply(VoteReply(isPreVote: true, isGranted: true)), to: early.candidate,

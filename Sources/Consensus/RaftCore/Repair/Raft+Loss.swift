@@ -24,8 +24,7 @@ extension Raft {
     mutating func noteLoss(into effects: inout [Effect]) {
         guard term < .max else { return }
         effects.append(.observed(.lostEntries))
-        // Of two voters, the other one has every committed entry, and needs this one's vote.
-        if configuration.isJoint || configuration.voters.count != 2 { mayHaveLostEntries = true }
+        if mayAbstain { mayHaveLostEntries = true }
         let former = leader
         wake(into: &effects)
         becomeFollower(in: Term(term.rawValue + 1), of: nil, into: &effects)

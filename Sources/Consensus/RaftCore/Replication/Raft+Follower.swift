@@ -29,8 +29,7 @@ extension Raft {
             return reject(append, from: leader, into: &effects)
         }
         if min(append.commit, append.lastIndex) > lastIndex { lateIndex = append.lastIndex }
-        take(append, into: &effects)
-        guard !hasFailed else { return }
+        guard take(append, into: &effects) else { return }
         promise(through: append.lastIndex, into: &effects)
         learnCommit(append.commit, verified: append.lastIndex, into: &effects)
     }
@@ -62,7 +61,9 @@ extension Raft {
     /// Appends the missing entries, and replaces conflicting ones.
     ///
     /// Keeps entries that match, and all entries after them: the message may be an old one.
-    private mutating func take(_ append: Append, into effects: inout [Effect]) {
+    ///
+    /// - Returns: Whether the log has all entries of the message now.
+    private mutating func take(_ append: Append, into effects: inout [Effect]) -> Bool {
         var skipped = 0
         var index = append.previousIndex.next
         for info in append.entries {
@@ -71,18 +72,22 @@ extension Raft {
             guard index == end else { break }
             skipped += 1
         }
-        guard skipped < append.entries.count else { return }
-        guard index > commit else { return halt(.committedConflict, into: &effects) }
-        guard append.entries[skipped].term >= entries.term(at: index.previous) ?? .zero else {
-            return halt(.fallingTerm, into: &effects)
+        guard skipped < append.entries.count else { return true }
+        guard index > commit,
+            append.entries[skipped].term >= entries.term(at: index.previous) ?? .zero
+        else {
+            halt(index > commit ? .fallingTerm : .committedConflict, into: &effects)
+            return false
         }
-        if index <= lastIndex {
+        guard mayRemove(from: index) else { return false }
+        let truncates = index <= lastIndex
+        if truncates {
             marks.insert(.conflictTruncated)
             if skipped > 0 { marks.insert(.conflictInsideMessage) }
             cut(from: index, into: &effects)
-            return write(append, skipping: skipped, from: index, truncates: true, into: &effects)
         }
-        write(append, skipping: skipped, from: index, truncates: false, into: &effects)
+        write(append, skipping: skipped, from: index, truncates: truncates, into: &effects)
+        return true
     }
 
     /// The first index of a leader's entry that the log lacks; the one after the entry if it has all.

@@ -59,7 +59,7 @@ extension Raft {
                 _ = tellNotMember(message.from, into: &effects)
                 return false
             }
-            guard !abstains else {
+            guard !hasLostEntries else {
                 marks.insert(.abstained)
                 return false
             }

@@ -39,6 +39,7 @@ extension Raft {
             learnCommit(snapshot.lastIndex, verified: snapshot.lastIndex, into: &effects)
             return
         }
+        guard mayRemove(from: snapshot.lastIndex.next) else { return }
         installing = snapshot
         effects.append(.installSnapshot(snapshot, from: leader))
     }

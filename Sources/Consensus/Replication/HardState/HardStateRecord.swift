@@ -17,7 +17,7 @@ public import Records
 ///          2 head of the file, 3 cleaned    80   8  commit hint
 ///   6   2  zero                             88   8  durable index
 ///   8   4  partition                        96   8  durable end offset
-///  12   4  zero                            104   8  durable log start offset
+///  12   4  number of pinned entries        104   8  durable log start offset
 ///  16   8  group: high                     112   8  horizon
 ///  24   8  group: low                      120   4  CRC32C of 0..<120
 ///  32   8  number of the record in its file 124  3  zero
@@ -52,6 +52,8 @@ public struct HardStateRecord: Sendable, Equatable {
     /// The committed and synced extent of the log at the time of writing; a log that ends earlier
     /// has lost records.
     public var durable: DurableExtent
+    /// The number of synced entries after ``durable``, which were not known to be committed.
+    var pinnedCount: UInt32 = 0
     /// The part of the log that may lack tombstones.
     package var purge = PurgeExtent.none
     /// Whether the group was removed from this store, so that its earlier records are obsolete.
@@ -72,6 +74,11 @@ public struct HardStateRecord: Sendable, Equatable {
         self.commit = commit
         self.durable = durable
         self.isForgotten = isForgotten
+    }
+
+    /// The last entry that was synced without being known to be committed; zero if there is none.
+    package var pinnedIndex: LogIndex {
+        pinnedCount == 0 ? .zero : LogIndex(durable.index.rawValue &+ UInt64(pinnedCount))
     }
 
     /// The first record of a file.
@@ -96,7 +103,7 @@ public struct HardStateRecord: Sendable, Equatable {
         bytes.appendBigEndian(flags)
         bytes.appendBigEndian(UInt16(0))
         bytes.appendBigEndian(group.partition)
-        bytes.appendBigEndian(UInt32(0))
+        bytes.appendBigEndian(pinnedCount)
         bytes.appendBigEndian(group.high)
         bytes.appendBigEndian(group.low)
         bytes.appendBigEndian(number)
@@ -164,6 +171,7 @@ public struct HardStateRecord: Sendable, Equatable {
                 end: Offset(raw.bigEndian(at: 96, as: Int64.self))),
             isForgotten: flags & 2 != 0)
         isHead = flags & 4 != 0
+        pinnedCount = unsafe raw.bigEndian(at: 12)
         purge = unsafe PurgeExtent(
             horizon: Offset(raw.bigEndian(at: 112, as: Int64.self)), isCleaned: flags & 8 != 0)
         expectsWAL = unsafe raw[4] == Self.walVersionValue

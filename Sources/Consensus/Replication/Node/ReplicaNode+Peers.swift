@@ -28,6 +28,8 @@ extension ReplicaNode {
     }
 
     private func pass(_ message: PeerMessage, to replica: Replica) {
+        if replica.raft.isPinBlocking { releasePin(of: replica) }
+        defer { if replica.raft.isPinBlocking { releasePin(of: replica) } }
         call(replica) { replica, wanted in
             do throws(PeerMessageError) {
                 try replica.receive(message, into: &wanted)

@@ -159,8 +159,17 @@ extension ReplicaNode {
     /// Asks for a record in the journal at the end of the turn.
     func ask(_ record: HardStateRecord, of replica: Replica? = nil, version: UInt64 = 0) {
         // A later record replaces an earlier one of the same group, which bounds the queue.
-        if journalIsFull { asked.removeAll { $0.record.group == record.group } }
-        asked.append((record, replica, version))
+        var request = (record: record, replica: replica, version: version)
+        if journalIsFull {
+            for earlier in asked where earlier.record.group == record.group {
+                // It has the earlier one's state too, for which the replica still waits.
+                if replica == nil, earlier.replica != nil {
+                    (request.replica, request.version) = (earlier.replica, earlier.version)
+                }
+            }
+            asked.removeAll { $0.record.group == record.group }
+        }
+        asked.append(request)
     }
 
     /// Writes the records asked for to the journal; if the disk is full, the next tick retries.

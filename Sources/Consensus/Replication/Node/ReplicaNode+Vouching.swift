@@ -10,8 +10,8 @@ package import Records
 extension ReplicaNode {
     /// Updates the durable extents of all advanced logs in the journal, if that is due.
     ///
-    /// Makes one write for all logs, which the next round syncs. Only committed entries are
-    /// recorded, so a later leader can still truncate the rest.
+    /// Makes one write for all logs, which the next round syncs. Entries that are not known to be
+    /// committed are pinned: a leader can replace them only after ``releasePin(of:)``.
     func vouchIfDue() {
         guard let interval = settings.vouchMilliseconds, now.milliseconds >= nextVouch else {
             return
@@ -28,10 +28,11 @@ extension ReplicaNode {
         guard !ahead.isEmpty, journalFailure == nil, asked.isEmpty else { return }
         var records: [(HardStateRecord, Replica)] = []
         for replica in ahead {
-            let record = record(of: replica)
-            guard record.durable != replica.vouched || record.purge != replica.vouchedPurge else {
-                continue
-            }
+            let record = record(of: replica, pinning: replica.raft.pinDurable())
+            guard
+                record.durable != replica.vouched || record.purge != replica.vouchedPurge
+                    || record.pinnedIndex != replica.vouchedPin
+            else { continue }
             records.append((record, replica))
         }
         do throws(FileError) {
@@ -44,6 +45,7 @@ extension ReplicaNode {
         }
         for (record, replica) in records {
             (replica.vouched, replica.vouchedPurge) = (record.durable, record.purge)
+            replica.vouchedPin = record.pinnedIndex
         }
         for replica in ahead { replica.isAhead = false }
         ahead.removeAll(keepingCapacity: true)
@@ -77,13 +79,27 @@ extension ReplicaNode {
         ahead.append(replica)
     }
 
+    /// Takes the next step to remove a replica's pinned entries from the journal.
+    func releasePin(of replica: Replica) {
+        if replica.vouchedPin > .zero {
+            replica.vouchedPin = .zero
+            ask(record(of: replica))
+        } else if asked.isEmpty, commons.journal.with({ $0.syncedCount >= $0.count }) {
+            replica.raft.unpin()
+        }
+    }
+
     /// Returns the journal record of a replica's current state.
-    func record(of replica: Replica) -> HardStateRecord {
+    ///
+    /// - Parameter pin: The last pinned entry, if it has changed.
+    func record(of replica: Replica, pinning pin: LogIndex? = nil) -> HardStateRecord {
         var record = HardStateRecord(
             group: replica.group, life: replica.id.life, state: replica.raft.hardState,
             commit: max(replica.commitFloor, min(replica.raft.commit, replica.raft.durableIndex)),
             durable: replica.vouched.joined(with: replica.log.durable))
         record.purge = replica.log.purgeExtent
+        let last = max(pin ?? replica.vouchedPin, record.durable.index)
+        record.pinnedCount = UInt32(clamping: last.distance(from: record.durable.index))
         return record
     }
 }

@@ -221,6 +221,9 @@ public final class ReplicaNode {
         awake.append(replica)
         noteMembers(replica.raft.configuration, of: replica)
         noteChanged(replica)
+        if replica.raft.lacksPinnedEntries {
+            outputs.append(.event(replica, .observed(.lostEntries)))
+        }
         if replica.log.needsBackgroundSync { schedule(replica) }
         commons.expectTurn(of: shard, at: now.milliseconds)
         if journalFailure != nil {

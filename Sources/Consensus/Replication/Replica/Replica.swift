@@ -87,6 +87,8 @@ public final class Replica {
     var failureIsTold = false
     /// The extent of the log that the journal records as durable.
     var vouched: DurableExtent
+    /// The last of the entries after ``vouched`` that the journal records.
+    var vouchedPin: LogIndex
     /// The part of the log that may lack tombstones, as the journal records it.
     var vouchedPurge: PurgeExtent
     /// Whether the log was opened in place of one with entries that it may lack.
@@ -123,10 +125,11 @@ public final class Replica {
         // The journal describes the earlier copy, until the new one has more.
         commitFloor = settings.isRebuilding ? record?.commit ?? .zero : .zero
         let known = settings.isRebuilding ? nil : record
+        vouchedPin = known?.pinnedIndex ?? .zero
         log = try Log(
             directory: directory, group: logGroup, on: fileSystem, settings: settings.log, now: now,
             seed: seed, committedHint: known?.commit ?? .zero, vouched: known?.durable ?? .none)
-        log.resumeCleaning(from: vouchedPurge)
+        try log.resumeCleaning(from: vouchedPurge)
         purgeGuard = PurgeGuard(hasRecords: log.nextOffset > log.startOffset)
         var start = try Self.start(of: log, settings, record)
         if start.isOnlyVoter(settings.id), !log.isReadOnly, log.damagedEntries.isEmpty {
@@ -200,6 +203,11 @@ public final class Replica {
             settings.isRebuilding
             && !(settings.isFreshCopy && record?.provesRebuild(of: log) == true)
         start.formerMembers = settings.formerMembers
+        start.pinnedIndex = settings.isRebuilding ? .zero : record?.pinnedIndex ?? .zero
+        // Entries are pinned only beside other voters, so the lost ones have named those.
+        if start.pinnedIndex > log.lastIndex, start.isOnlyVoter(settings.id) {
+            start.isRebuilding = true
+        }
         return start
     }
 

@@ -58,9 +58,19 @@ extension Log {
     package var mayHaveOlderStores: Bool { cleaning.isOutdated }
 
     /// Takes the extent that the owner has recorded before the log was opened.
-    package func resumeCleaning(from recorded: PurgeExtent) {
+    package func resumeCleaning(from recorded: PurgeExtent) throws(LogError) {
         noteCleaning(horizon: recorded.horizon, highest: .zero)
         cleaning.isOutdated = recorded.exceeds(max(cleanOffset, logStartOffset), end: nextOffset)
+        guard cleaning.isOutdated else { return }
+        // An older store may have aborted records that the snapshot of the producers has forgotten.
+        transactions = try ProducerRecovery(
+            directory: directory, group: group, fileSystem: fileSystem, segments: segments,
+            nextIndex: nextIndex, checkpoint: nil, termHistory: termHistory,
+            limits: settings.producerLimits, now: producerTime,
+            readOnlyEnd: isReadOnly ? nextOffset : nil,
+            refusesDamage: settings.isMended && !isReadOnly && regions.isEmpty
+        ).replayTransactions(settlingThrough: regions.isEmpty ? commitIndex : .zero).table
+        settleTransactions()
     }
 
     /// Whether tombstones are kept because some replica has not cleaned past them.

@@ -96,7 +96,7 @@ public struct LogRepair {
             directory: directory, group: group, fileSystem: fileSystem, segments: segments,
             nextIndex: nextIndex, checkpoint: nil, termHistory: TermHistory(), limits: .init(),
             now: .none
-        ).findHiddenTransactions()
+        ).replayTransactions(settlingThrough: nextIndex).hidden
     }
 
     /// Removes a file whose content is derived again from the remaining log.

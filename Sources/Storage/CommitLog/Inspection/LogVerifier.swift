@@ -2,7 +2,7 @@
 
 internal import Bytes
 public import Disk
-internal import Records
+package import Records
 
 /// Verifies a log that no server has open, and reports its content and damage.
 public enum LogVerifier {
@@ -55,9 +55,11 @@ public enum LogVerifier {
     }
 
     /// Verifies a log whose group hash is known, so that all its files may be missing.
+    ///
+    /// - Parameter pinned: An uncommitted entry that is known to be durable.
     package static func verify(
         directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent,
-        purge: PurgeExtent = .none,
+        purge: PurgeExtent = .none, pinned: LogIndex = .zero,
         progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> Report {
         var recovery = try LogRecovery(
@@ -67,6 +69,14 @@ public enum LogVerifier {
         var report = Report(directory: directory)
         report.segmentCount = recovery.survey.stores.count
         report.damages = recovery.report.damages
+        if report.damages.isEmpty, verdict.nextIndex <= pinned {
+            let end = verdict.nextOffset.rawValue
+            report.damages = [
+                Damage(
+                    offsets: end..<end, path: directory, position: 0,
+                    reason: "the last synced entries are missing")
+            ]
+        }
         report.strayNames = recovery.report.strayNames
         report.checkpointIsLost = recovery.report.checkpointWasLost
         let start = recovery.checkpoint?.logStartOffset ?? vouched.start

@@ -200,7 +200,8 @@ public final class Log {
         (producers, transactions) = try ProducerRecovery(
             directory: directory, group: group, fileSystem: fileSystem, segments: segments,
             nextIndex: result.nextIndex, checkpoint: result.checkpoint, termHistory: termHistory,
-            limits: settings.producerLimits, now: now, isReadOnly: !result.isUsable,
+            limits: settings.producerLimits, now: now,
+            readOnlyEnd: result.isUsable ? nil : result.nextOffset,
             refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty
         ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
@@ -246,6 +247,8 @@ public final class Log {
     private func beginCommitted(_ hint: LogIndex) throws(LogError) {
         try loadCleaningState()
         guard settings.commitRule == .byCaller else { return }
+        // The store before such a loss may be an older copy, with entries that a leader has replaced.
+        let hint = damagedEntries.allSatisfy(\.termsAreKnown) ? hint : .zero
         let cleaned = closed.last(where: \.isCleaned)?.header.cleaned?.nextIndex ?? firstIndex
         let known = max(min(max(hint, cleaned.previous), lastIndex), try lastIndexBelowLogStart())
         (commitIndex, highWatermark) = try boundary(at: max(firstIndex.previous, known))

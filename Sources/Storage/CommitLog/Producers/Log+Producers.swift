@@ -18,7 +18,9 @@ extension Log {
         lastAgeing = milliseconds
         guard !transactions.isEmpty else { return }
         // Records before a log start that is not durable may come back.
-        transactions.forget(before: max(cleaning.cleanOffset, min(startOffset, durableLogStart)))
+        // So may cleaned ones, with an older store; the horizon reveals that.
+        let cleaned = min(cleaning.cleanOffset, horizon)
+        transactions.forget(before: max(cleaned, min(startOffset, durableLogStart)))
     }
 
     /// Whether a start needs the state of producers or transactions.

@@ -25,8 +25,8 @@ struct ProducerRecovery {
     let limits: ProducerTable.Limits
     /// The last use of all producers in frames, unless there is a snapshot: then its latest one.
     let now: Timestamp
-    /// Whether the log takes no entries because of damage, so that its files stay as they are.
-    var isReadOnly = false
+    /// The end of a log that takes no entries because of damage, and whose files stay as they are.
+    var readOnlyEnd: Offset?
     /// Whether unknown damage that may hide a marker is an error, so that the log is copied from another replica.
     var refusesDamage = false
     /// The longest time, in milliseconds, that may pass between two segments.
@@ -60,13 +60,17 @@ struct ProducerRecovery {
         return tables
     }
 
-    /// The transactions that the frames leave without an outcome, by first offset.
-    func findHiddenTransactions() throws(LogError) -> [HiddenTransaction] {
+    /// The transactions by the frames alone, and those without an outcome, by first offset.
+    func replayTransactions(
+        settlingThrough committed: LogIndex
+    ) throws(LogError) -> (table: TransactionTable, hidden: [HiddenTransaction]) {
         var tables = (producers: ProducerTable(limits: limits), transactions: TransactionTable())
         let start = Start(segment: .zero, position: 0, index: .zero)
-        return try replay(
-            onto: &tables, from: start, producersFrom: Offset(Int64.max), committed: nextIndex
-        ).sorted { $0.offsets.lowerBound < $1.offsets.lowerBound }
+        let hidden = try replay(
+            onto: &tables, from: start, producersFrom: Offset(Int64.max), committed: committed)
+        return (
+            tables.transactions, hidden.sorted { $0.offsets.lowerBound < $1.offsets.lowerBound }
+        )
     }
 
     /// The first frame to replay.
@@ -96,7 +100,7 @@ struct ProducerRecovery {
             in: directory, on: fileSystem, group: group, limits: limits)
         guard let snapshot = found else { return nil }
         guard fits(snapshot) else {
-            guard !isReadOnly else { return nil }
+            guard readOnlyEnd == nil else { return nil }
             // Remove a snapshot that is ahead of the log, since it would look valid once the log
             // has grown.
             try fileSystem.remove(directory + "/" + ProducerSnapshot.name)
@@ -177,7 +181,7 @@ struct ProducerRecovery {
                 try noteDamage(in: segment, at: walk.position, tables.transactions)
             }
         }
-        noteLoss(before: nextIndex, max(offset, gapsEnd), tables.transactions)
+        noteLoss(before: nextIndex, max(offset, gapsEnd, readOnlyEnd ?? .zero), tables.transactions)
         lost.finish(at: nextIndex.previous, offset, in: &tables.transactions)
         tables.transactions.settle(through: committed)
         return lost.hidden

@@ -205,4 +205,14 @@ struct DataDirectoryTests {
         #expect(throws: Fault.self) { try directory.write(featureLevel: 4) }
         #expect(try disk.list("/own") == names)
     }
+
+    @Test("takes the incarnation from the lineage if damage has lowered it")
+    func lowerIncarnation() throws {
+        let directory = try open()
+        var membership = StoreMembership(cluster: StoreID(rawValue: 1), server: 2)
+        membership.lineage.add(StartID(incarnation: 4, mark: 1))
+        membership.start = StartID(incarnation: 0, mark: 1)
+        try directory.write(membership)
+        #expect(try directory.readMembership()?.start == StartID(incarnation: 4, mark: 1))
+    }
 }

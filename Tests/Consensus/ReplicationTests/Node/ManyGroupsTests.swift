@@ -4,9 +4,10 @@ import CommitLog
 import Disk
 import RaftCore
 import Records
-import Replication
 import SimulatedDisk
 import Testing
+
+@testable import Replication
 
 @Suite("Many groups on a few nodes")
 struct ManyGroupsTests {
@@ -194,8 +195,13 @@ struct ManyGroupsTests {
         #expect(fleet.replica(0, group)?.raft.term == Term(50))
         #expect(fleet.takeRound(0) == nil)
         #expect(fleet.network.allSatisfy { $0.messages.isEmpty })
+        // The release of pinned entries asks for a record like this, which replaces the vote's.
+        let replica = try #require(fleet.replica(0, group))
+        fleet.turn(0) { $0.ask($0.record(of: replica)) }
         fleet.disks[0].faults.capacity = 1 << 40
         fleet.tick(0)
+        fleet.sync(0)
+        #expect(fleet.network.flatMap(\.messages).contains { $0.message.term == Term(50) })
         fleet.settle()
         let saved = node.journal.record(of: group, life: fleet.ids[0].life)
         #expect(saved?.state.term == Term(50) && Term(50) > term)

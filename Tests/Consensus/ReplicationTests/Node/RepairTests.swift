@@ -152,6 +152,26 @@ struct RepairTests {
         #expect(harness.replica(first)?.raft.survivor.votes == false)
     }
 
+    @Test("an older copy of a store does not show the entries that a leader has replaced since")
+    func olderStore() throws {
+        let (harness, first) = try makeGroup()
+        harness.cut = [harness.ids[first].node]
+        harness.append("replaced", at: first)
+        harness.run(ticks: 100)
+        let older = harness.disks[first].copy(seed: 1)
+        harness.cut = []
+        for value in ["echo", "foxtrot"] { harness.append(value, at: try #require(harness.leader)) }
+        harness.run(ticks: 40)
+        try #require(harness.values(first) == Self.values + ["echo", "foxtrot"])
+        harness.turn(first) { $0.vouch() }
+        harness.sync(first)
+        harness.crash(first)
+        harness.disks[first].restore(Self.store, from: older)
+        try harness.start(first)
+        let replica = try #require(harness.replica(first))
+        #expect(replica.needsRebuild && replica.log.highWatermark <= Offset(4))
+    }
+
     @Test("a closed segment that has lost only entries without records is not sound")
     func cutClosedSegment() throws {
         let (harness, first) = try makeGroup()

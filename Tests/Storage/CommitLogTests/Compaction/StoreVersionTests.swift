@@ -59,13 +59,13 @@ struct StoreVersionTests {
     func olderState(isDeleted: Bool) throws {
         let recorded = harness.log.purgeExtent
         try harness.reopen()
-        harness.log.resumeCleaning(from: recorded)
+        try harness.log.resumeCleaning(from: recorded)
         #expect(!harness.log.mayHaveOlderStores)
 
         harness.disk.erase(cleaned)
         if !isDeleted { harness.disk.restore(cleaned, from: images[1]) }
         try harness.reopen()
-        harness.log.resumeCleaning(from: recorded)
+        try harness.log.resumeCleaning(from: recorded)
         #expect(harness.log.mayHaveOlderStores && harness.log.purgeExtent == recorded)
         try harness.clean()
         #expect(!harness.log.mayHaveOlderStores)
@@ -83,7 +83,7 @@ struct StoreVersionTests {
             directory: LogHarness.directory, group: LogHarness.group, on: harness.disk,
             vouched: .none, purge: recorded)
         try harness.reopen()
-        harness.log.resumeCleaning(from: recorded)
+        try harness.log.resumeCleaning(from: recorded)
         #expect(report.mayHaveOlderStores && harness.log.mayHaveOlderStores)
         #expect(harness.log.recovery.damages.isEmpty && harness.log.cleanOffset == .zero)
     }

@@ -186,4 +186,17 @@ struct LostMarkersTests {
     }
 
     private struct Unexpected: Error {}
+
+    @Test("do not hide the loss of their end from readers of a log that is not repaired")
+    func lostEnd() throws {
+        log.put("plain=1")
+        let begin = beginFrame(of: written { log.put("a=1", in: first) }, first)
+        log.end(first, .commit)
+        try zero()
+        harness.disk.truncate(LogHarness.store(0), to: begin.upperBound)
+        try harness.reopen(commits: false)
+        log.showAll()
+        #expect(log.isReadOnly && log.lastStableOffset == Offset(3))
+        #expect(throws: LogError.self) { try log.visible(from: 1) }
+    }
 }

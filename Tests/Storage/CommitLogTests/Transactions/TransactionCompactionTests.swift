@@ -105,7 +105,34 @@ struct TransactionCompactionTests {
             #expect(try log.follower().visible() == texts)
             count += 1
         }
-        #expect(count > 2 && log.transactions.aborted.isEmpty)
+        #expect(count > 2 && !log.transactions.aborted.isEmpty)
+        log.noteCleaning(horizon: log.cleanOffset, highest: .zero)
+        log.ageProducers(at: 0)
+        #expect(log.transactions.aborted.isEmpty)
         try expectVisible(texts)
+    }
+
+    @Test(
+        "stay aborted if their store is an older copy, and the file cleaned is lost",
+        arguments: [false, true])
+    func olderStore(hasHorizon: Bool) throws {
+        log.put("a=aborted", in: first)
+        log.end(first, .abort)
+        log.put("b=1")
+        log.commitAll()
+        try harness.seal()
+        let image = harness.disk.copy(seed: 1)
+        try clean()
+        if hasHorizon { harness.expireTombstones() }
+        log.ageProducers(at: 1)
+        log.put("c=1")
+        log.commitAll()
+        let recorded = log.purgeExtent
+        try log.close()
+        harness.disk.restore(LogHarness.store(0), from: image)
+        harness.disk.erase(LogHarness.directory + "/cleaned")
+        try harness.reopen()
+        try log.resumeCleaning(from: recorded)
+        #expect(try log.visible() == ["b=1", "c=1"])
     }
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Disk
+import Records
+import Replication
+import SimulatedDisk
+import Testing
+
+@testable import HostCore
+@testable import RaftCore
+
+@Suite("A replica whose lost entries have named the other voters")
+struct LostMembersTests {
+    private let host: ReplicaHost
+    private let replica: Replica
+
+    /// Reopens the only voter of a group, whose journal has more entries than its log.
+    init() throws {
+        let cluster = try HostCluster(voters: [1])
+        var (directory, spec) = cluster.stores[0]
+        var record = try #require(cluster[1].node.journalRecord(of: HostCluster.group))
+        record.durable.index = LogIndex(5)
+        (spec.hasCopies, spec.quietTicks) = (true, 20)
+        replica = try spec.open(in: directory, record: record, now: .none, seed: 1)
+        let node = ReplicaNode(
+            ReplicaNode.Settings(node: 1, cluster: 7, incarnation: 2),
+            journal: cluster[1].node.journal, now: cluster[1].node.now)
+        host = ReplicaHost(node, leaderPause: 0)
+        host.add(replica, spec)
+        try #require(replica.isAlone && replica.needsRebuild && host.repairs.condemned.isEmpty)
+    }
+
+    private func receive(_ body: Message.Body) {
+        let message = Message(from: HostCluster.id(2), to: replica.id, term: Term(9), body: body)
+        host.node.perform(.message(message), of: replica.group)
+        _ = host.endTurn()
+    }
+
+    @Test("casts no vote")
+    func voting() {
+        receive(
+            .voteRequest(
+                VoteRequest(
+                    isPreVote: false, isTransfer: false, lastIndex: LogIndex(9), lastTerm: Term(8)))
+        )
+        #expect(replica.raft.hardState.vote != HostCluster.id(2))
+    }
+
+    @Test("is rebuilt once it hears a leader")
+    func rebuilding() {
+        receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
+        #expect(host.repairs.condemned == [replica.group])
+    }
+
+    @Test("wakes its leader when it stops, who would count it as in sync while the group is quiet")
+    func stopping() {
+        receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))
+        host.node.fail(replica, FileError(.read, "store", code: 0, reason: .inputOutput))
+        var receivers: [ReplicaID] = []
+        for case .send(let message) in host.endTurn() {
+            receivers += message.messages.map(\.message.to)
+        }
+        #expect(receivers == [HostCluster.id(2)])
+    }
+}

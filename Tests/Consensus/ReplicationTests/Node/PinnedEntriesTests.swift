@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import CommitLog
+import Disk
+import RaftCore
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import Replication
+
+@Suite("Entries that a replica has acknowledged without learning of their commit")
+struct PinnedEntriesTests {
+    private let harness = NodeHarness(3)
+    private let (leader, follower, third): (Int, Int, Int)
+    private let store = "/store/log/00000000000000000000.store"
+
+    init() throws {
+        try harness.startAll()
+        leader = try #require(harness.elect())
+        (follower, third) = ((leader + 1) % 3, (leader + 2) % 3)
+        harness.run(ticks: 5)
+    }
+
+    private func vouch(at number: Int) {
+        harness.turn(number) { $0.vouch() }
+        harness.sync(number)
+    }
+
+    private func pin(at number: Int) -> LogIndex? {
+        harness.nodes[number]?.journalRecord(of: harness.group)?.pinnedIndex
+    }
+
+    @Test("are not lost when its store and its checkpoint are cut")
+    func cutStore() throws {
+        let size = try #require(harness.replica(follower)).log.size
+        harness.cut = [harness.ids[third].node]
+        harness.append("acknowledged", at: leader)
+        harness.settle(syncing: [leader])
+        harness.drops = { [id = harness.ids[follower]] in $0.message.to == id }
+        harness.settle()
+        #expect(harness.outcomes[leader] == [true])
+        #expect(try harness.values(follower).isEmpty)
+        vouch(at: follower)
+
+        harness.crash(follower)
+        harness.disks[follower].truncate(store, to: Int(size))
+        harness.disks[follower].erase("/store/log/checkpoint")
+        harness.crash(leader)
+        (harness.cut, harness.drops) = ([], { _ in false })
+        try harness.start(follower)
+        #expect(harness.elect() == nil)
+        try harness.start(leader)
+        #expect(harness.elect() == leader)
+        harness.run(ticks: 40)
+        for number in 0..<3 { #expect(try harness.values(number) == ["acknowledged"]) }
+        #expect(harness.replica(follower)?.raft.hasLostEntries == false)
+    }
+
+    @Test("are replaced by a later leader only after they have left the journal")
+    func replacing() throws {
+        harness.cut = [harness.ids[leader].node]
+        for text in ["a", "b", "c"] { harness.append(text, at: leader) }
+        harness.settle()
+        vouch(at: leader)
+        let last = try #require(harness.replica(leader)).log.lastIndex
+        #expect(pin(at: leader) == last)
+        harness.run(ticks: 100)
+        try #require(harness.leader != nil && harness.leader != leader)
+
+        // The journal's sync never ends.
+        harness.cut = []
+        for _ in 0..<40 {
+            for number in 0..<3 { harness.tick(number) }
+            harness.settle(syncing: [follower, third])
+        }
+        #expect(harness.replica(leader)?.log.lastIndex == last)
+        harness.run(ticks: 40)
+        #expect(try #require(harness.replica(leader)).log.lastIndex < last)
+        harness.crash(leader)
+        try harness.start(leader)
+        #expect(harness.replica(leader)?.raft.hasLostEntries == false)
+    }
+}
