@@ -131,8 +131,7 @@ final class ServerConnection: Sendable {
         do throws(CordwoodError) {
             return try await call(body)
         } catch {
-            // The transport's words for a lost connection; a server that is down has others.
-            guard error.message.contains("Stream unexpectedly closed") else { throw error }
+            guard error.isFromLostStream else { throw error }
         }
         return try await callAgain(body)
     }

@@ -24,6 +24,7 @@ extension CordwoodError {
             self.init(.closed, "the client is closed")
         default:
             self.init(.unreachable, "the connection to \(server) failed: \(error)")
+            transportText = "\(error)"
         }
     }
 
@@ -70,6 +71,7 @@ extension CordwoodError {
         default:
             self.init(.unexpectedAnswer, "\(server) returned \(error.code): \(text)")
         }
+        transportText = text
     }
 
     /// Converts the error of one batch in a stream.
@@ -88,7 +90,7 @@ extension CordwoodError {
     /// Whether the request has certainly not reached a server.
     var isUnsent: Bool {
         code == .unreachable
-            && (message.hasSuffix(Self.refusal) || isFromClosing
+            && (transportText.hasSuffix(Self.refusal) || isFromClosing
                 || message.hasPrefix("the server takes no calls yet"))
     }
 
@@ -97,8 +99,11 @@ extension CordwoodError {
     /// A server that refuses a stream has not processed it (RFC 9113 §8.7).
     var isFromClosing: Bool {
         ["no subchannel available", "subchannel isn't ready", "refused stream"]
-            .contains { message.contains($0) }
+            .contains { transportText.contains($0) }
     }
+
+    /// Whether the connection was lost under the call; a server that is down causes other errors.
+    var isFromLostStream: Bool { transportText.contains("Stream unexpectedly closed") }
 
     private static let refusal = "connection refused"
 

@@ -26,6 +26,8 @@ public struct CordwoodError: Error, Sendable, Equatable {
     ///
     /// Empty if there is none at the moment; `nil` if the request may have been carried out.
     var leaderAddress: String?
+    /// The transport's words for its own failure; empty for a server's error, which may quote names.
+    var transportText = ""
 
     /// Creates an error; `hint` and `isRetryable` default to those of the code.
     public init(

@@ -55,6 +55,16 @@ struct ClosingConnectionTests {
     }
 
     @Test(
+        "a server's error is not taken for the transport's because of a name in it",
+        arguments: ["refused stream", "no subchannel available", "Stream unexpectedly closed"])
+    func usersText(name: String) {
+        let error = CordwoodError(.groupNotFound, "the group \(name) does not exist")
+        #expect(!error.isFromClosing && !error.isFromLostStream)
+        let lost = CordwoodError(RPCError(code: .unavailable, message: name), server: "s")
+        #expect(lost.isFromClosing || lost.isFromLostStream)
+    }
+
+    @Test(
         "a call that was not sent is retried",
         arguments: [
             "Channel isn't ready, no subchannel available.", "subchannel isn't ready",
