@@ -41,8 +41,6 @@ let lifecycle: Target.Dependency = .product(
     name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let arguments: Target.Dependency = .product(
     name: "ArgumentParser", package: "swift-argument-parser")
-let configuration: Target.Dependency = .product(
-    name: "Configuration", package: "swift-configuration")
 let metrics: Target.Dependency = .product(name: "CoreMetrics", package: "swift-metrics")
 let tracing: Target.Dependency = .product(name: "Tracing", package: "swift-distributed-tracing")
 let grpcInProcess: Target.Dependency = .product(
@@ -132,8 +130,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-async-algorithms", from: "1.1.0"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.34.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-        .package(
-            url: "https://github.com/apple/swift-configuration", from: "1.4.0", traits: ["YAML"]),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/grpc/grpc-swift-2", from: "2.4.0"),
@@ -213,9 +209,8 @@ let package = Package(
         module(
             "Cluster/HostCore",
             [
-                "Participation",
-                "ClusterCore", "Replication", "RaftCore", "CommitLog", "Disk", "Records", "Faults",
-                "Bytes",
+                "Participation", "ClusterCore", "Replication", "RaftCore", "CommitLog", "Disk",
+                "Records", "Faults", "Bytes", deque,
             ], settings: pure),
         module(
             "Cluster/ControlCore",
@@ -248,8 +243,7 @@ let package = Package(
             [
                 "TransactionCore", "Participation",
                 "PartitionRuntime", "Coordination", "HostCore", "GroupCore", "ClusterCore",
-                "Replication", "CommitLog", "Disk", "Threading", "Records", "Faults", "Bytes",
-                deque, logging,
+                "Replication", "Threading", "Records", "Faults", "Bytes", deque, logging,
             ]),
         module("Server/Members", ["ClusterCore", "Faults"]),
         module(
@@ -284,7 +278,7 @@ let package = Package(
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
-                nioHTTP1, http2, hpack, tls, lifecycle, configuration, crypto, yams, logging,
+                nioHTTP1, http2, hpack, tls, lifecycle, crypto, yams, logging,
             ]),
 
         // Kafka's protocol and gRPC.

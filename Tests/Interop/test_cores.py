@@ -41,8 +41,8 @@ def test_the_reduced_manifest_has_the_chosen_tests_and_no_network_stack(tmp_path
 
 
 def test_check_modules_refuses_heavy_dependencies_of_cores_and_a_wrong_list(tmp_path):
-    (tmp_path / "scripts").mkdir()
-    for name in ("scripts/check-modules", "scripts/modules.txt", "ARCHITECTURE.md"):
+    for name in ("scripts/check-modules", "scripts/modules.txt", "docs/internals/modules.md"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     for name in ("Sources", "Tests", "Benchmarks"):
         (tmp_path / name).symlink_to(ROOT / name)

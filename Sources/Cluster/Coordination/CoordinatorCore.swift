@@ -64,7 +64,7 @@ package enum CoreInput<Request: Sendable>: Sendable {
     case appendFailed(AppendToken)
     case topicDeleted(UInt128)
     case topics(GroupTopics, isConfirmed: Bool)
-    case errandEnded(Errand.Result)
+    case taskEnded(CoordinatorTask.Result)
     case tick
 }
 
@@ -76,6 +76,6 @@ package enum CoreEffect<Response: Sendable, Observation: Sendable>: Sendable {
     case append([Fact], AppendToken)
     /// Append facts that end a transaction, which may use the reserve of a full disk.
     case appendDecision([Fact], AppendToken)
-    case errand(Errand)
+    case task(CoordinatorTask)
     case observe(Observation)
 }

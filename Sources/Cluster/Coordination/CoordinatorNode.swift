@@ -13,7 +13,8 @@ package import Records
 /// ```
 ///
 /// One owner calls it. The owner replays the log, and then passes in inputs and performs the effects
-/// in order, until ``hasEnded``. It passes in ``Input/tick`` no later than at ``nextDeadline``.
+/// in order, until ``hasEnded``. After the inputs that have queued up, and no later than at
+/// ``nextDeadline``, it calls ``endTurn(at:into:)``.
 package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
     /// An input of the coordinator.
     package enum Input: Sendable {
@@ -25,7 +26,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         case topicDeleted(UInt128)
         /// The server's topics, after the replay and after each change; never older than the last.
         case topics(GroupTopics, isConfirmed: Bool)
-        case errandEnded(Errand.Result)
+        case taskEnded(CoordinatorTask.Result)
         /// Time has passed.
         case tick
         /// Refuse new requests, complete the pending appends, and end.
@@ -45,8 +46,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         /// Catch up with the metadata, and pass in ``Input/topicDeleted(_:)`` for each that is
         /// still unknown. Then pass in confirmed ``Input/topics(_:isConfirmed:)``.
         case confirmDeleted(topics: [UInt128])
-        /// Do work outside of the log, and pass in ``Input/errandEnded(_:)`` with each result.
-        case errand(Errand)
+        /// Do work outside of the log, and pass in ``Input/taskEnded(_:)`` with each result.
+        case task(CoordinatorTask)
         case observe(Core.Observation)
         /// For the server's log: facts of a request were not stored.
         case appendFailed(Fault)
@@ -151,8 +152,8 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         case .topics(let topics, let isConfirmed):
             guard isActive, !isStopping else { break }
             pass(.topics(topics, isConfirmed: isConfirmed), at: time, into: &effects)
-        case .errandEnded(let result):
-            if isActive, !isStopping { pass(.errandEnded(result), at: time, into: &effects) }
+        case .taskEnded(let result):
+            if isActive, !isStopping { pass(.taskEnded(result), at: time, into: &effects) }
         case .tick:
             if let nextDeadline, nextDeadline <= time.milliseconds {
                 pass(.tick, at: time, into: &effects)
@@ -165,6 +166,11 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
         }
         takeLogOutputs(into: &effects)
         if hasEnded { answerAll(into: &effects) }
+    }
+
+    /// Runs due timers; they come last, so that a heartbeat which has waited in a queue still counts.
+    package mutating func endTurn(at time: GroupTime, into effects: inout [Effect]) {
+        if nextDeadline ?? .max <= time.milliseconds { receive(.tick, at: time, into: &effects) }
     }
 
     private mutating func note(
@@ -200,7 +206,7 @@ package struct CoordinatorNode<Core: CoordinatorCore>: Sendable {
             case .append(let facts, let token): log.append(facts, token: token, at: time.wallTime)
             case .appendDecision(let facts, let token):
                 log.append(facts, token: token, at: time.wallTime, usesReserve: true)
-            case .errand(let errand): effects.append(.errand(errand))
+            case .task(let task): effects.append(.task(task))
             case .observe(let observation): effects.append(.observe(observation))
             }
         }

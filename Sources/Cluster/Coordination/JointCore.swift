@@ -113,11 +113,11 @@ package struct JointCore: CoordinatorCore {
         case .topicDeleted(let id): toGroups(.topicDeleted(id), time, &effects)
         case .topics(let topics, let isConfirmed):
             toGroups(.topics(topics, isConfirmed: isConfirmed), time, &effects)
-        case .errandEnded(let result):
+        case .taskEnded(let result):
             if case .replied(.admit, _) = result {
-                return toGroups(.errandEnded(result), time, &effects)
+                return toGroups(.taskEnded(result), time, &effects)
             }
-            toTransactions(.errandEnded(result), time, &effects)
+            toTransactions(.taskEnded(result), time, &effects)
         case .tick:
             toGroups(.tick, time, &effects)
             toTransactions(.tick, time, &effects)
@@ -155,13 +155,13 @@ package struct JointCore: CoordinatorCore {
                 effects.append(.append(facts, nextToken(for: token)))
             case .appendDecision(let facts, let token):
                 effects.append(.appendDecision(facts, nextToken(for: token)))
-            case .errand(let errand): effects.append(.errand(errand))
+            case .task(let task): effects.append(.task(task))
             case .observe(let observation): effects.append(.observe(.group(observation)))
             }
         }
         for effect in groups.takeParticipantEffects() {
             switch effect {
-            case .call(let call): effects.append(.errand(.call([call])))
+            case .call(let call): effects.append(.task(.call([call])))
             case .reply(let id, let reply): effects.append(.answer(id, .transaction(reply)))
             }
         }
@@ -177,7 +177,7 @@ package struct JointCore: CoordinatorCore {
                 let (facts, token) = ([Self.fact(state, of: id)], nextToken(for: nil))
                 effects.append(
                     state?.ending == nil ? .append(facts, token) : .appendDecision(facts, token))
-            case .errand(let errand): effects.append(.errand(errand))
+            case .task(let task): effects.append(.task(task))
             case .observe(let observation): effects.append(.observe(.transaction(observation)))
             }
         }

@@ -2,10 +2,10 @@
 
 // A server's data directory and the replicas in it, without threads.
 //
-//     control plane ──ReplicaCommand──▶ owner ──HostCommand──▶ ReplicaHost ──▶ ReplicaNode
-//           ▲                                                      │
-//           └───────────────────── ReplicaReport ◀─────────────────┘
+//     control plane ──ReplicaCommand──▶ owner ──ShardOrder──▶ ShardLoop ──▶ ReplicaHost ──▶ ReplicaNode
+//           ▲                                                                   │
+//           └──────────────────────────── ReplicaReport ◀───────────────────────┘
 //
 // `DataDirectory` names and writes the files beside the logs. A `ReplicaSpec` opens a replica. A
-// `ReplicaHost` runs the open ones and brings each group that it leads to its `GroupGoal`. Its owner
-// is a log shard of a server, or a simulated server.
+// `ReplicaHost` runs the open ones and brings each group that it leads to its `GroupGoal`. A
+// `ShardLoop` orders its commands and jobs; the owner is a log thread of a server, or a simulated one.

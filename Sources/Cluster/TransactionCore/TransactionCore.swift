@@ -8,7 +8,7 @@ package import Records
 
 // The coordinator of transactions, as a pure state machine (KIP-98, KIP-360, KIP-890).
 //
-//     requests, ticks, results ──▶ TransactionCore ──▶ replies, facts to append, errands, observations
+//     requests, ticks, results ──▶ TransactionCore ──▶ replies, facts to append, tasks, observations
 //     facts of the log ──replay──▶      │
 //                                       └── a Slot for each transactional id: a TransactionState, and its work
 //
@@ -28,7 +28,7 @@ package struct TransactionCore: Sendable {
         case request(RequestID, TransactionRequest)
         /// The outcome of the earliest append that has none yet.
         case appended(isDurable: Bool)
-        case errandEnded(Errand.Result)
+        case taskEnded(CoordinatorTask.Result)
         case tick
     }
 
@@ -37,7 +37,7 @@ package struct TransactionCore: Sendable {
         case reply(RequestID, TransactionReply)
         /// Make the state of an id durable; `nil` deletes it.
         case append(TransactionalID, TransactionState?)
-        case errand(Errand)
+        case task(CoordinatorTask)
         case observe(TransactionObservation)
     }
 
@@ -72,8 +72,8 @@ package struct TransactionCore: Sendable {
     private var doubted: Set<TransactionalID> = []
     private var writes: Deque<Write> = []
     private var deadlines = BinaryHeap<Deadline>()
-    private var confirmations = ErrandQueue()
-    private var allocations = ErrandQueue()
+    private var confirmations = TaskQueue()
+    private var allocations = TaskQueue()
     private var spareProducerID: Int64?
     private var random: SplitMix64
     private var time = GroupTime(milliseconds: 0, wallTime: .none)
@@ -152,12 +152,12 @@ package struct TransactionCore: Sendable {
             slots[request.id, default: Slot()].waiters.append(waiter)
             advance(request.id)
         case .appended(let isDurable): finish(writes.removeFirst(), isDurable: isDurable)
-        case .errandEnded(.replied(let call, let reply)): note(reply, to: call)
-        case .errandEnded(.confirmed(let isLeading)):
+        case .taskEnded(.replied(let call, let reply)): note(reply, to: call)
+        case .taskEnded(.confirmed(let isLeading)):
             for id in confirmations.finish(succeeded: isLeading) {
                 if isLeading { advance(id) } else { refuseWaiters(of: id, .notCoordinator) }
             }
-        case .errandEnded(.allocated(let producerID)):
+        case .taskEnded(.allocated(let producerID)):
             spareProducerID = producerID
             for id in allocations.finish(succeeded: producerID != nil) {
                 if producerID == nil {
@@ -170,8 +170,8 @@ package struct TransactionCore: Sendable {
             }
         case .tick: tick()
         }
-        if confirmations.begin() { effects.append(.errand(.confirmLeadership)) }
-        if allocations.begin() { effects.append(.errand(.allocateProducerID)) }
+        if confirmations.begin() { effects.append(.task(.confirmLeadership)) }
+        if allocations.begin() { effects.append(.task(.allocateProducerID)) }
         defer { effects = [] }
         return effects
     }
@@ -276,7 +276,7 @@ package struct TransactionCore: Sendable {
         switch verdict {
         case .reply(let reply) where isCurrent: return effects.append(.reply(waiter.id, reply))
         case .endOrphan(let call) where isCurrent:
-            effects += [.errand(.call([call])), .reply(waiter.id, .done)]
+            effects += [.task(.call([call])), .reply(waiter.id, .done)]
             return
         case .reply, .endOrphan:
             // The confirmation under way may be enough.
@@ -340,7 +340,7 @@ package struct TransactionCore: Sendable {
         else { preconditionFailure("\(id) is ending without a decision") }
         let transaction = TransactionIdentity(
             id: id, producer: current.producer, ticket: current.ticket)
-        effects.append(.errand(.call(ending.uncalled.map { .end(transaction, outcome, $0) })))
+        effects.append(.task(.call(ending.uncalled.map { .end(transaction, outcome, $0) })))
         slot.ending?.uncalled = []
         slot.ending?.pause = min(2 * ending.pause, Self.pause / 2)
         slot.dueTime = .max

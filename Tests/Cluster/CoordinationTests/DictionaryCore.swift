@@ -42,7 +42,7 @@ struct DictionaryCore: CoordinatorCore {
             replay(fact)
             effects.append(.answer(id, true))
         case .appendFailed(let token): effects.append(.answer(finish(token).id, false))
-        case .request(_, .wait), .abandoned, .topicDeleted, .topics, .errandEnded, .tick: break
+        case .request(_, .wait), .abandoned, .topicDeleted, .topics, .taskEnded, .tick: break
         }
     }
 

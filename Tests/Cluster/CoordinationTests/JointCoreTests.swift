@@ -23,19 +23,19 @@ extension Owner<JointCore> {
         }
     }
 
-    /// Completes all appends and errands; calls go to the coordinator itself.
+    /// Completes all appends and tasks; calls go to the coordinator itself.
     fileprivate mutating func work() throws {
         try settle()
-        while !errands.isEmpty {
-            switch errands.removeFirst() {
-            case .confirmLeadership: send(.errandEnded(.confirmed(true)))
-            case .allocateProducerID: send(.errandEnded(.allocated(7)))
+        while !tasks.isEmpty {
+            switch tasks.removeFirst() {
+            case .confirmLeadership: send(.taskEnded(.confirmed(true)))
+            case .allocateProducerID: send(.taskEnded(.allocated(7)))
             case .call(let calls):
                 for call in calls {
                     let id = request(.transaction(.call(call)))
                     try work()
                     let reply = self.reply(to: id) ?? .refused(.unavailable)
-                    send(.errandEnded(.replied(call, reply)))
+                    send(.taskEnded(.replied(call, reply)))
                 }
             }
             try settle()
@@ -107,7 +107,7 @@ struct JointCoreTests {
         owner.refuse(with: .diskFull)
         try owner.commit()
         #expect(owner.reply(to: end)?.error == nil && owner.offsets == [])
-        guard case .call(let calls)? = owner.errands.first else {
+        guard case .call(let calls)? = owner.tasks.first else {
             throw Fault(.unexpectedAnswer, "no call")
         }
         let deposed = owner.request(.transaction(.call(calls[0])))

@@ -37,7 +37,7 @@ struct Owner<Core: CoordinatorCore> {
     private(set) var answers: [(id: RequestID, response: Core.Response?)] = []
     private(set) var unconfirmed: [UInt128] = []
     private(set) var catchUpCount = 0
-    var errands: [Errand] = []
+    var tasks: [CoordinatorTask] = []
     private(set) var snapshotCount = 0
     private(set) var snapshotFailureCount = 0
     private var requestCount: UInt64 = 0
@@ -104,7 +104,7 @@ struct Owner<Core: CoordinatorCore> {
                 unconfirmed += topics
                 catchUpCount += 1
             case .snapshotFailed: snapshotFailureCount += 1
-            case .errand(let errand): errands.append(errand)
+            case .task(let task): tasks.append(task)
             case .observe, .appendFailed: break
             }
         }

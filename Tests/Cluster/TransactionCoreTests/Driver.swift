@@ -29,7 +29,7 @@ final class Driver {
     private(set) var (calls, madeCalls) = ([TransactionCall](), [TransactionCall]())
     private(set) var replies: [RequestID: TransactionReply] = [:]
     private(set) var observations: [TransactionObservation] = []
-    private var errands: [Errand] = []
+    private var tasks: [CoordinatorTask] = []
     private var settings = TransactionSettings()
     private var (requestCount, nextProducerID) = (UInt64(0), Int64(100))
 
@@ -52,7 +52,7 @@ final class Driver {
 
     /// Replaces the coordinator by one that replays the log; all work under way is lost.
     func failOver() throws {
-        (appends, calls, errands, now) = ([], [], [], now + 1)
+        (appends, calls, tasks, now) = ([], [], [], now + 1)
         core = TransactionCore(settings: settings, seed: requestCount &+ UInt64(now))
         for (id, value) in log {
             var reader = ByteReader(value)
@@ -132,16 +132,16 @@ final class Driver {
     }
 
     func endCall(with reply: TransactionReply = .closed) {
-        receive(.errandEnded(.replied(calls.removeFirst(), reply)))
+        receive(.taskEnded(.replied(calls.removeFirst(), reply)))
     }
 
-    func end(_ errand: Errand, with result: Errand.Result) {
-        guard let place = errands.firstIndex(of: errand) else {
-            Issue.record("\(errand) is not under way")
+    func end(_ task: CoordinatorTask, with result: CoordinatorTask.Result) {
+        guard let place = tasks.firstIndex(of: task) else {
+            Issue.record("\(task) is not under way")
             return
         }
-        errands.remove(at: place)
-        receive(.errandEnded(result))
+        tasks.remove(at: place)
+        receive(.taskEnded(result))
     }
 
     private func receive(_ input: TransactionCore.Input) {
@@ -154,8 +154,8 @@ final class Driver {
                 #expect(!appends.contains { $0.id == id }, "an id has one append in flight")
                 appends.append((id, state))
                 appendCount += 1
-            case .errand(.call(let new)): (calls, madeCalls) = (calls + new, madeCalls + new)
-            case .errand(let errand): errands.append(errand)
+            case .task(.call(let new)): (calls, madeCalls) = (calls + new, madeCalls + new)
+            case .task(let task): tasks.append(task)
             case .observe(let observation): observations.append(observation)
             }
         }
@@ -167,9 +167,9 @@ final class Driver {
             endAppend()
         } else if !held.contains(.calls), !calls.isEmpty {
             endCall()
-        } else if !held.contains(.confirmations), errands.contains(.confirmLeadership) {
+        } else if !held.contains(.confirmations), tasks.contains(.confirmLeadership) {
             end(.confirmLeadership, with: .confirmed(true))
-        } else if !held.contains(.allocations), errands.contains(.allocateProducerID) {
+        } else if !held.contains(.allocations), tasks.contains(.allocateProducerID) {
             nextProducerID += 1
             end(.allocateProducerID, with: .allocated(nextProducerID))
         }

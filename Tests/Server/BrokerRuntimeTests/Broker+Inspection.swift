@@ -45,7 +45,7 @@ extension Broker {
 
     /// Stops the log thread until the returned queue is closed.
     func holdLogThread() async -> BlockingQueue<Void> {
-        await hold { body in metadata.shard.submit(.order(.inspect { _ in body() })) }
+        await hold { body in metadata.shard.submit(.inspect { _ in body() }) }
     }
 
     /// Stops the control thread until the returned queue is closed.

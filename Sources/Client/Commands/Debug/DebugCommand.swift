@@ -85,7 +85,7 @@ struct DebugVerifyCommand: Verb {
         for report in reports where report.mayHaveOlderStores {
             session.console.say(
                 "warning: \(report.directory)/cleaned is lost or does not match the stores, which "
-                    + "may have deleted keys; a replica beside two other voters is rebuilt")
+                    + "may have deleted keys")
         }
         let hint = advice(isInCluster: logs.isInCluster)
         let damaged = reports.filter { !$0.isSound }

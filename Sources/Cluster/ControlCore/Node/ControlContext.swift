@@ -32,9 +32,9 @@ final class ControlContext {
 
     private var waits: [Wait] = []
     private var ticketCount: UInt64 = 0
-    private var calls: [Ticket: Completion<[UInt8]>] = [:]
-    private var requests: [Ticket: Completion<HostResponse>] = [:]
-    private var commits: [Ticket: Completion<Offset>] = [:]
+    private var calls: [CorrelationID: Completion<[UInt8]>] = [:]
+    private var requests: [CorrelationID: Completion<HostResponse>] = [:]
+    private var commits: [CorrelationID: Completion<Offset>] = [:]
 
     init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
         self.settings = settings
@@ -115,9 +115,9 @@ final class ControlContext {
 
     // MARK: Tickets
 
-    func newTicket() -> Ticket {
+    func newTicket() -> CorrelationID {
         ticketCount += 1
-        return Ticket(number: ticketCount)
+        return CorrelationID(number: ticketCount)
     }
 
     /// Calls a server, which may be this one.
@@ -172,7 +172,7 @@ final class ControlContext {
 
     /// Gives the replica of the metadata log a command that ends with an offset.
     func commit(
-        _ command: (Ticket) -> MetadataCommand, then completion: @escaping Completion<Offset>
+        _ command: (CorrelationID) -> MetadataCommand, then completion: @escaping Completion<Offset>
     ) {
         let ticket = newTicket()
         commits[ticket] = completion

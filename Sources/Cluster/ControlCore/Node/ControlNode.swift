@@ -219,6 +219,16 @@ package final class ControlNode {
 
     // MARK: Turns
 
+    /// Begins a turn with the events that were committed since the last one.
+    ///
+    /// The owner performs the outputs before it passes in the turn's inputs, so that the network knows the
+    /// latest servers when it judges callers. That may take time, in which no wait must end: it also
+    /// passes in the inputs of that time.
+    package func beginTurn(following snapshot: LogSnapshot) -> [ControlOutput] {
+        follow(snapshot)
+        return takeOutputs()
+    }
+
     /// Runs due timers and ends the turn.
     ///
     /// - Returns: The actions for the owner, to be performed in this order.
@@ -232,8 +242,7 @@ package final class ControlNode {
         return takeOutputs()
     }
 
-    /// Returns the actions so far, without ending the turn.
-    package func takeOutputs() -> [ControlOutput] {
+    private func takeOutputs() -> [ControlOutput] {
         defer { context.outputs = [] }
         return context.outputs
     }

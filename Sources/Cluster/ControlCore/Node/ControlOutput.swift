@@ -15,10 +15,10 @@ package enum ControlOutput {
     /// Show topics in the catalog; their replicas here are open.
     case topicsChanged([AppliedTopic])
     /// Ask the replicas, then pass ``ControlInput/responded(_:_:)``.
-    case ask(HostRequest, Ticket)
+    case ask(HostRequest, CorrelationID)
     case metadata(MetadataCommand)
     /// Call a server, which may be this one, then pass ``ControlInput/called(_:_:)``.
-    case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, Ticket)
+    case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, CorrelationID)
     /// Send a one-way message.
     case tell([UInt32], PeerNote)
     /// Connect to these servers and refuse the lost ones; other numbers up to `lastServer` were removed.
@@ -36,9 +36,9 @@ package enum MetadataCommand {
     /// it.
     ///
     /// - Parameter term: The only term in which it may be appended; `nil` for any.
-    case append(BatchBuffer, inTerm: Term?, Ticket)
+    case append(BatchBuffer, inTerm: Term?, CorrelationID)
     /// Confirm the leadership, then pass ``ControlInput/committed(_:_:)`` with the high watermark.
-    case confirm(Ticket)
+    case confirm(CorrelationID)
     /// Raise the log start offset; a failure is ignored.
     case deleteRecords(before: Offset)
     case rebuildIndex(segment: Offset)
@@ -51,13 +51,13 @@ package enum ControlInput: Sendable {
     /// A connection, a note of another server or a report of the replicas; the owner has applied it to
     /// its own copy of the view.
     case observed(ViewChange)
-    case called(Ticket, Result<[UInt8], Fault>)
-    case responded(Ticket, Result<HostResponse, Fault>)
-    case committed(Ticket, Result<Offset, Fault>)
+    case called(CorrelationID, Result<[UInt8], Fault>)
+    case responded(CorrelationID, Result<HostResponse, Fault>)
+    case committed(CorrelationID, Result<Offset, Fault>)
 }
 
 /// Pairs an output with the input that answers it.
-package struct Ticket: Hashable, Sendable {
+package struct CorrelationID: Hashable, Sendable {
     let number: UInt64
 }
 

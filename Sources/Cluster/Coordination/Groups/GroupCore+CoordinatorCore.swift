@@ -28,9 +28,9 @@ extension GroupCore: CoordinatorCore {
         case .topicDeleted(let id): receive(.topicDeleted(id, at: time), into: &own)
         case .topics(let topics, let isConfirmed):
             receive(.topics(topics, isConfirmed: isConfirmed, at: time), into: &own)
-        case .errandEnded(.replied(let call, let reply)):
+        case .taskEnded(.replied(let call, let reply)):
             receive(.replied(call, reply), at: time, into: &own)
-        case .errandEnded: break
+        case .taskEnded: break
         case .tick: receive(.tick(at: time), into: &own)
         }
         effects += translate(own)

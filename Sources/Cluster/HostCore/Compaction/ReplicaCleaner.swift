@@ -40,7 +40,7 @@ package final class ReplicaCleaner {
     private var settings = CleanerSettings()
     private let node: ReplicaNode
     private let repairs: ReplicaRepairs
-    private let steward: GroupSteward
+    private let reconciler: GroupReconciler
     private var random = SplitMix64(seed: 0)
     private var current: Current?
     private var passCount: UInt64 = 0
@@ -56,10 +56,10 @@ package final class ReplicaCleaner {
     private var nextStepTime: Int64 = 0
     private var events: [(GroupID, CleaningEvent)] = []
 
-    init(_ node: ReplicaNode, repairs: ReplicaRepairs, steward: GroupSteward) {
+    init(_ node: ReplicaNode, repairs: ReplicaRepairs, reconciler: GroupReconciler) {
         self.node = node
         self.repairs = repairs
-        self.steward = steward
+        self.reconciler = reconciler
     }
 
     /// Sets the settings, and the secret from which hash keys and the salts of cleaned stores derive.
@@ -158,7 +158,8 @@ package final class ReplicaCleaner {
         var needs: [(need: Log.CleaningNeed, group: GroupID)] = []
         let condemned = repairs.condemned
         for replica in compacted {
-            node.tendCleaning(of: replica, allReplicasAreMembers: steward.confirmSettled(replica))
+            node.tendCleaning(
+                of: replica, allReplicasAreMembers: reconciler.confirmSettled(replica))
             // A pass would take stores for current that may be older copies.
             if replica.log.mayHaveOlderStores, condemned.contains(replica.group) { continue }
             let failed = failures[replica.group]?.time

@@ -21,7 +21,7 @@ package final class ReplicaHost {
     package let cleaner: ReplicaCleaner
     /// The rounds in which coordinators are asked about old transactions.
     package var inquiries = InquirySchedule()
-    private let steward: GroupSteward
+    private let reconciler: GroupReconciler
     private let stopPermits: StopPermits
     /// The name of each replica in messages.
     private var names: [GroupID: String] = [:]
@@ -46,8 +46,8 @@ package final class ReplicaHost {
         self.node = node
         repairs = ReplicaRepairs(node)
         stopPermits = StopPermits(node)
-        steward = GroupSteward(node, permits: stopPermits, leaderPause: leaderPause)
-        cleaner = ReplicaCleaner(node, repairs: repairs, steward: steward)
+        reconciler = GroupReconciler(node, permits: stopPermits, leaderPause: leaderPause)
+        cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
     }
 
     // MARK: Replicas
@@ -56,7 +56,7 @@ package final class ReplicaHost {
     package func add(_ replica: Replica, _ spec: ReplicaSpec, for owner: AnyObject? = nil) {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
-        steward.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
+        reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         noteMembers(of: replica)
         if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
         repairs.add(replica)
@@ -100,7 +100,7 @@ package final class ReplicaHost {
         // By a vote that stays, a replica that is opened again finds that its records are gone.
         node.remove(group, forgetting: permit == .granted)
         names[group] = nil
-        steward.remove(group)
+        reconciler.remove(group)
         cleaner.remove(group)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
@@ -109,17 +109,17 @@ package final class ReplicaHost {
     /// Applies a topic's settings to a replica, if it is open.
     package func configure(_ group: GroupID, _ settings: TopicSettings) throws(LogError) {
         guard let replica = node.replica(of: group) else { return }
-        steward.setSyncingAlone(SyncPolicy(settings.durability), of: group)
-        try node.configure(replica, settings.logSettings, steward.syncing(of: replica))
+        reconciler.setSyncingAlone(SyncPolicy(settings.durability), of: group)
+        try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
     }
 
     // MARK: Commands
 
     package func perform(_ command: HostCommand) {
         switch command {
-        case .setGoal(let goal, let group): steward.setGoal(goal, of: group)
-        case .confirmGoals(let goals): steward.confirm(goals)
-        case .setLeaderPolicy(let policy): steward.policy = policy
+        case .setGoal(let goal, let group): reconciler.setGoal(goal, of: group)
+        case .confirmGoals(let goals): reconciler.confirm(goals)
+        case .setLeaderPolicy(let policy): reconciler.policy = policy
         case .refuse(let servers): lost = servers
         case .peerFound(let server): node.peerIsFound(UInt64(server))
         case .peerLost(let server): node.peerIsGone(UInt64(server))
@@ -155,9 +155,9 @@ package final class ReplicaHost {
         case .restore(let orders):
             // Go on after a failure, and report the first one.
             if let failure = orders.compactMap(restore).first { throw failure }
-        case .transfer(let group, let server): try steward.transfer(group, to: server)
+        case .transfer(let group, let server): try reconciler.transfer(group, to: server)
         case .handOver:
-            response.transfers = steward.handOver()
+            response.transfers = reconciler.handOver()
             departing.formUnion(response.transfers)
         case .permitStops(let groups, let server):
             response.permits = groups.compactMap { stopPermits.grant($0, to: server) }
@@ -200,8 +200,8 @@ package final class ReplicaHost {
     package func tend() -> [Replica] {
         repairs.tend()
         stopPermits.tend()
-        for group in repairs.condemned { steward.noteUnsound(group) }
-        return steward.tend(into: &reports)
+        for group in repairs.condemned { reconciler.noteUnsound(group) }
+        return reconciler.tend(into: &reports)
     }
 
     /// Returns the inquiries about transactions that have been open for long; the owner calls this once a
@@ -271,7 +271,7 @@ package final class ReplicaHost {
         case .roleChanged(let report):
             reports.append(.leader(group, server: report.leader?.server, term: report.term))
             if report.role == .leader {
-                steward.noteElection(of: group)
+                reconciler.noteElection(of: group)
                 let voters = replica.raft.configuration.voters.map(\.server)
                 reports.append(.elected(group, term: report.term, voters: voters))
             }

@@ -2,7 +2,7 @@
 
 package import ClusterCore
 package import CommitLog
-internal import Disk
+package import Disk
 package import Faults
 package import RaftCore
 package import Records
@@ -145,8 +145,8 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// Removes the files that were set aside; blocks.
-    package func removeAside(in directory: DataDirectory) throws(Fault) {
-        try onDisk { () throws(FileError) in try aside(in: directory).remove() }
+    package func removeAside(in directory: DataDirectory) throws(FileError) {
+        try aside(in: directory).remove()
     }
 
     /// Opens the replica, and creates the folder of a new partition.

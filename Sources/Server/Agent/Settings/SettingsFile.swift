@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Configuration
 public import Faults
 internal import FoundationEssentials
 internal import Yams
@@ -17,7 +16,7 @@ public struct SettingsFile {
         public var isList = false
         /// Whether the value is missing, `~` or `null`.
         public var isNull = false
-        /// The text of the value, or of each item of a list; empty for items that have none.
+        /// The text of the value, or of each item of a list.
         public var texts: [String] = []
     }
 
@@ -30,8 +29,6 @@ public struct SettingsFile {
     public let path: String
     /// All keys, nested ones with dots, in the file's order.
     public private(set) var keys: [Key] = []
-    /// The values of the keys; `nil` for an empty file.
-    private(set) var values: (any ConfigSnapshot)?
     /// The names of the keys that exist.
     private let names: [String]
 
@@ -49,8 +46,6 @@ public struct SettingsFile {
                     .configurationUnreadable, "\(path): expected keys and values at the top level")
             }
             try collect(mapping, under: "")
-            values = try YAMLSnapshot(
-                data: Array(text.utf8).span.bytes, providerName: path, parsingOptions: .default)
         } catch let fault as Fault {
             throw fault
         } catch let error as YamlError {
@@ -94,7 +89,12 @@ public struct SettingsFile {
                     Key(name: name, line: key.mark?.line, isNull: isNull, texts: [scalar.string]))
             case .alias: try add(Key(name: name, line: key.mark?.line))
             case .sequence(let items):
-                let texts = items.map { $0.scalar?.string ?? "" }
+                let texts = items.compactMap { $0.scalar?.string }
+                guard texts.count == items.count else {
+                    throw Fault(
+                        .configurationUnreadable,
+                        "\(place(key.mark)): each item of \(name) must be a single value")
+                }
                 try add(Key(name: name, line: key.mark?.line, isList: true, texts: texts))
             }
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ClusterCore
-internal import Configuration
 public import Faults
 internal import Glibc
 
@@ -126,11 +125,12 @@ public struct SettingsLoader: Sendable {
 extension SettingsLoader {
     /// One source of values.
     private struct Layer {
-        var values: any ConfigSnapshot
-        /// Keys without a value in this source.
-        var nulls: Set<String> = []
+        var text: (SettingDefinition) throws(UnexpectedList) -> String?
         var source: (SettingDefinition) -> SettingSource
     }
+
+    /// The file has a list for a setting with a single value.
+    private struct UnexpectedList: Error {}
 
     private struct Found {
         var text: String
@@ -156,63 +156,36 @@ extension SettingsLoader {
     private func layers(
         over file: SettingsFile?, _ openTelemetry: OpenTelemetryVariables
     ) -> [Layer] {
-        let flagValues = Dictionary(
-            uniqueKeysWithValues: flags.map { key, text in
-                (Self.configKey(key), ConfigValue(.string(text), isSecret: false))
-            })
         var layers = [
+            Layer(text: { flags[$0.key] }, source: { _ in .flag }),
             Layer(
-                values: InMemoryProvider(name: "flags", values: flagValues).snapshot(),
-                source: { _ in .flag }),
+                text: { environment[$0.variable] }, source: { .environment(variable: $0.variable) }),
             Layer(
-                values: EnvironmentVariablesProvider(environmentVariables: environment)
-                    .prefixKeys(with: "cordwood").snapshot(),
-                source: { .environment(variable: $0.variable) }),
-            Layer(
-                values: InMemoryProvider(
-                    name: "OpenTelemetry",
-                    values: Dictionary(
-                        uniqueKeysWithValues: openTelemetry.settings.map { key, value in
-                            (Self.configKey(key), ConfigValue(.string(value.text), isSecret: false))
-                        })
-                ).snapshot(),
-                source: { definition in
-                    .environment(
-                        variable: openTelemetry.settings[definition.key]?.variable
-                            ?? definition.variable)
+                text: { openTelemetry.settings[$0.key]?.text },
+                source: {
+                    .environment(variable: openTelemetry.settings[$0.key]?.variable ?? $0.variable)
                 }),
         ]
-        if let file, let values = file.values {
-            layers.append(
-                Layer(
-                    values: values, nulls: Set(file.keys.filter(\.isNull).map(\.name)),
-                    source: { .file(path: file.path, line: file.line(of: $0.key)) }))
+        guard let file else { return layers }
+        func text(of definition: SettingDefinition) throws(UnexpectedList) -> String? {
+            guard let key = file.keys.first(where: { $0.name == definition.key }) else {
+                return nil
+            }
+            guard definition.takesList || !key.isList else { throw UnexpectedList() }
+            return key.isNull ? "" : key.texts.joined(separator: ", ")
         }
+        layers.append(
+            Layer(text: text, source: { .file(path: file.path, line: file.line(of: $0.key)) }))
         return layers
     }
 
     private func value(of definition: SettingDefinition, in layers: [Layer]) throws -> Found? {
-        let key = Self.configKey(definition.key)
         for layer in layers {
-            if layer.nulls.contains(definition.key) { return Found(text: "", source: layer.source) }
-            if let text = try Self.text(of: definition, key, in: layer.values) {
+            if let text = try layer.text(definition) {
                 return Found(text: text, source: layer.source)
             }
         }
         return nil
-    }
-
-    private static func text(
-        of definition: SettingDefinition, _ key: AbsoluteConfigKey, in values: any ConfigSnapshot
-    ) throws -> String? {
-        do {
-            let value = try values.value(forKey: key, type: .string).value
-            return if case .string(let text)? = value?.content { text } else { nil }
-        } catch  where definition.takesList {
-            let value = try values.value(forKey: key, type: .stringArray).value
-            guard case .stringArray(let texts)? = value?.content else { return nil }
-            return texts.joined(separator: ", ")
-        }
     }
 
     /// Replaces `~` at the beginning of a path with the user's home, as a shell does.
@@ -227,10 +200,6 @@ extension SettingsLoader {
                 expected: "./\(path) for the existing path with that literal name, or \(whole)")
         }
         return whole
-    }
-
-    private static func configKey(_ key: String) -> AbsoluteConfigKey {
-        AbsoluteConfigKey(key.split(separator: ".").map(String.init))
     }
 }
 

@@ -65,10 +65,9 @@ final class ControlThread: @unchecked Sendable {
             var commands = queue.takeAll(waiting: Int(max(0, min(idle, 1000))))
             if commands.contains(where: \.isMetadataChange) { isWatching = false }
             node.now = clock.time
-            // A turn of its own, so that the network knows the latest servers when it judges callers.
-            if follow() {
-                endTurn(runningTimers: false)
-                // Opening replicas takes time, and no wait may end before the inputs of that time.
+            let outputs = metadata().map(node.beginTurn) ?? []
+            if !outputs.isEmpty {
+                for output in outputs { perform(output) }
                 let later = queue.takeAll(waiting: 0)
                 commands += later
                 if later.contains(where: \.isMetadataChange) { queue.push(.metadataChanged) }
@@ -90,28 +89,21 @@ final class ControlThread: @unchecked Sendable {
         endTurn()
     }
 
-    /// Passes new records of the metadata log to the node, and watches for more.
+    /// Returns the metadata log, and watches for more records.
     ///
-    /// - Returns: Whether there were any.
-    private func follow() -> Bool {
-        let before = node.nextOffset
-        do throws(Fault) {
-            let snapshot = try parts.metadata.snapshot()
-            node.follow(snapshot)
-            if !isWatching {
-                let watch = RecordsWatch { [queue] in queue.push(.metadataChanged) }
-                isWatching = try parts.metadata.watch(watch, beyond: snapshot.highWatermark)
-                if !isWatching { queue.push(.metadataChanged) }
-            }
-        } catch {
-            // The log has failed, which its shard reports. It may be reopened by a later turn.
+    /// - Returns: `nil` if the log has failed, which its shard reports. It may be reopened later.
+    private func metadata() -> LogSnapshot? {
+        guard let snapshot = try? parts.metadata.snapshot() else { return nil }
+        let watch = RecordsWatch { [queue] in queue.push(.metadataChanged) }
+        if !isWatching, let waits = try? parts.metadata.watch(watch, beyond: snapshot.highWatermark)
+        {
+            isWatching = waits
+            if !waits { queue.push(.metadataChanged) }
         }
-        return node.nextOffset != before
+        return snapshot
     }
 
-    private func endTurn(runningTimers: Bool = true) {
-        for output in runningTimers ? node.endTurn() : node.takeOutputs() { perform(output) }
-    }
+    private func endTurn() { for output in node.endTurn() { perform(output) } }
 
     private func perform(_ output: ControlOutput) {
         switch output {

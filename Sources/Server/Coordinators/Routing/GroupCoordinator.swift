@@ -148,7 +148,9 @@ public final class GroupCoordinator: Sendable {
     ///
     /// Also removes what an interrupted move has left.
     package static func needsMove(in directory: DataDirectory) throws(Fault) -> Bool {
-        try GroupMove.isNeeded(in: directory)
+        let folder = GroupFolder(in: directory)
+        try folder.finishRemoval()
+        return try folder.exists()
     }
 
     /// Moves the facts of a standalone server to the topic, and then starts the coordinators.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CommitLog
 internal import Coordination
-internal import Disk
 internal import Faults
 internal import HostCore
 internal import PartitionRuntime
@@ -33,26 +31,12 @@ struct GroupStorage: Sendable {
     let replicas: ReplicaManager
     let place: Place
 
-    /// The folder of a standalone server.
-    static let folder = DataDirectory.groupsName
-    /// Identifies the folder's log in its frames: "cordgrps" in ASCII.
-    private static let logGroup: UInt64 = 0x636f_7264_6772_7073
-
-    private var directory: DataDirectory { replicas.disk.directory }
-
-    /// Whether a data directory has the folder; blocks.
-    static func hasFolder(in directory: DataDirectory) throws(Fault) -> Bool {
-        do throws(FileError) {
-            return try directory.fileSystem.status(of: directory.path + "/" + folder) != nil
-        } catch {
-            throw Fault(error)
-        }
-    }
+    private var folder: GroupFolder { GroupFolder(in: replicas.disk.directory) }
 
     /// Opens the log if it exists; blocks.
     func openExisting() throws(Fault) -> Partition? {
         if let partition = place.sharedPartition { return partition }
-        return try Self.hasFolder(in: directory) ? try openFolder() : nil
+        return try folder.exists() ? try openFolder() : nil
     }
 
     /// Creates the folder and its log on a sync thread.
@@ -65,24 +49,13 @@ struct GroupStorage: Sendable {
     }
 
     private func createFolder() throws(Fault) -> Partition {
-        do throws(FileError) {
-            try directory.fileSystem.createDirectory(directory.path + "/" + Self.folder)
-            try directory.fileSystem.syncDirectory(directory.path)
-        } catch {
-            throw Fault(error)
-        }
+        try folder.create()
         return try openFolder()
     }
 
     private func openFolder() throws(Fault) -> Partition {
-        var settings = LogSettings()
-        settings.segmentSizeMax = GroupsTopic.segmentSize
-        settings.checkpointInterval = UInt64(GroupsTopic.segmentSize)
-        let spec = ReplicaSpec(
-            group: .consumerGroups, topic: GroupsTopic.name,
-            content: .own(folder: Self.folder, logGroup: Self.logGroup, settings),
-            place: ReplicaPlace(only: replicas.identity.replica), hasPeers: false)
-        return try replicas.openInternal(spec, batchSizeMax: GroupsTopic.batchSizeMax)
+        try replicas.openInternal(
+            GroupFolder.spec(of: replicas.identity), batchSizeMax: GroupsTopic.batchSizeMax)
     }
 
     /// Asks a majority whether this server still leads the log in the coordinator's term.

@@ -51,7 +51,8 @@ struct GroupThread {
             for command in coordinator.queue.takeAll(waiting: waitMilliseconds()) {
                 carryOut(command)
             }
-            if let deadline = node.nextDeadline, deadline <= clock.monotonic() { receive(.tick) }
+            node.endTurn(at: now, into: &effects)
+            performEffects()
         }
         coordinator.closeQueue()
     }
@@ -133,7 +134,7 @@ struct GroupThread {
             case .append(let batch, let id): append(batch, id)
             case .moveLogStart(let offset): moveLogStart(to: offset)
             case .confirmDeleted(let topics): coordinator.deleteOffsets(ofUnknown: topics)
-            case .errand(let errand): run(errand)
+            case .task(let task): run(task)
             case .observe(.group(let observation)): observation.log(to: logger)
             case .observe(.transaction(let observation)):
                 observation.log(to: logger)
@@ -149,11 +150,11 @@ struct GroupThread {
         effects.removeAll(keepingCapacity: true)
     }
 
-    private func run(_ errand: Errand) {
-        let report: @Sendable (Errand.Result) -> Void = { [queue = coordinator.queue] in
-            queue.push(.input(.errandEnded($0)))
+    private func run(_ task: CoordinatorTask) {
+        let report: @Sendable (CoordinatorTask.Result) -> Void = { [queue = coordinator.queue] in
+            queue.push(.input(.taskEnded($0)))
         }
-        switch errand {
+        switch task {
         case .call(let calls): coordinator.topics.callServers(calls) { report(.replied($0, $1)) }
         case .confirmLeadership: coordinator.storage.confirmLeadership { report(.confirmed($0)) }
         case .allocateProducerID: coordinator.topics.allocateProducerID { report(.allocated($0)) }

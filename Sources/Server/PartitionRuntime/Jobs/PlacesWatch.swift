@@ -59,7 +59,7 @@ struct PlacesJob: BackgroundJob {
         if isDirectoryLost {
             thread.places.isDirectoryLost = true
             thread.report([.failed(thread.disk.loseDirectory())])
-            for log in thread.logs { lose(log, in: thread.node) }
+            for log in thread.loop.replicas { lose(log, in: thread.node) }
         }
         for (group, file) in files {
             // The log may have rolled to another file meanwhile, or be lost already.

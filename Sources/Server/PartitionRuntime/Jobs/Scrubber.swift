@@ -93,7 +93,7 @@ struct ScrubJob: BackgroundJob {
 
     func apply(to thread: inout LogThread) {
         thread.scrubber.end(reachedBy: next)
-        if next == nil, thread.node.shard == 0, thread.shard.hasPeers, !thread.isStopping {
+        if next == nil, thread.node.shard == 0, thread.shard.hasPeers, !thread.loop.isClosed {
             thread.jobs.add(JournalCheckJob())
         }
         for (partition, error) in findings {

@@ -161,11 +161,13 @@ package final class ReplicaManager: Sendable {
         case .release(let groups, let fault):
             for (shard, released) in router.split(groups.compactMap(partitions.remove), by: \.group)
             {
-                shards[shard].release(released, because: fault)
+                shards[shard].release(released.map(\.group), because: fault)
             }
         case .remove(let folders):
             // The shard knows when it has let go of the files.
-            for (shard, folders) in router.split(folders) { shards[shard].remove(folders) }
+            for (shard, folders) in router.split(folders) {
+                shards[shard].submit(.order(.remove(folders)))
+            }
         case .configure(let groups, let settings):
             let present = groups.compactMap { partitions[$0] }
             for partition in present { partition.apply(settings) }
@@ -234,7 +236,7 @@ package final class ReplicaManager: Sendable {
         let result = await withUnsafeContinuation {
             (continuation: UnsafeContinuation<Result<Value, Fault>, Never>) in
             let isTaken = shard(of: group).submit(
-                .order(.inspect { continuation.resume(returning: .success(body($0))) }))
+                .inspect { continuation.resume(returning: .success(body($0))) })
             if !isTaken { continuation.resume(returning: .failure(.stopping)) }
         }
         return try result.get()

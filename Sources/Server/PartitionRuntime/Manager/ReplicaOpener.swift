@@ -26,14 +26,13 @@ struct ReplicaOpener: Sendable {
                 free.append((partition, spec))
             } else {
                 // The caller may be the one to end the shard's hold, so it must not wait.
-                openLater(
-                    partition, by: spec, Fault(.notLeader, "\(partition.name) is not open yet"))
+                openLater((partition, spec), after: nil)
             }
         }
         for (place, result) in zip(free, openLogs(free, areNew: areNew)) {
             switch result {
             case .success(let handover): place.partition.shard.adopt(handover)
-            case .failure(let fault): fail(place, fault)
+            case .failure(let fault): openLater(place, after: fault)
             }
         }
     }
@@ -60,16 +59,11 @@ struct ReplicaOpener: Sendable {
         return LogThread.Handover.open(place.partition, by: place.spec, record: record)
     }
 
-    private func fail(_ place: Place, _ fault: Fault) {
-        disk.observe(.openingFailed(place.partition, fault))
-        guard !fault.isShortage else { return openLater(place.partition, by: place.spec, fault) }
-        place.partition.withdraw(fault, state: .failed)
-        place.partition.shard.submit(.order(.awaitRebuild(place.partition, by: place.spec, fault)))
-    }
-
-    /// Has the shard open a log when it can; calls fail with a fault until then.
-    private func openLater(_ partition: Partition, by spec: ReplicaSpec, _ fault: Fault) {
-        partition.withdraw(fault, state: .failed)
-        partition.shard.submit(.order(.openLater(partition, by: spec)))
+    /// Leaves a log to its shard; calls fail with the fault until it is opened.
+    private func openLater(_ place: Place, after fault: Fault?) {
+        let refusal = fault ?? Fault(.notLeader, "\(place.partition.name) is not open yet")
+        if let fault { disk.observe(.openingFailed(place.partition, fault)) }
+        place.partition.withdraw(refusal, state: .failed)
+        place.partition.shard.submit(.order(.reopen(place.partition, place.spec, after: fault)))
     }
 }

@@ -67,7 +67,7 @@ final class LogShard: Sendable {
         let luggage = Luggage(thread: thread)
         let started = DedicatedThread { [hold] in
             var thread = luggage.thread
-            if hold.takeOne() == nil { thread.run() } else { thread.stop() }
+            if hold.takeOne() == nil { thread.run() } else { thread.close() }
         }
         state.withLock { $0.thread = started }
     }
@@ -110,7 +110,7 @@ final class LogShard: Sendable {
         _ request: HostRequest,
         then respond: @escaping @Sendable (Result<HostResponse, Fault>) -> Void
     ) {
-        if !submit(.order(.request(request, then: respond))) { respond(.failure(.stopping)) }
+        if !submit(.request(request, then: respond)) { respond(.failure(.stopping)) }
     }
 
     /// Queues a message from another server; calls back once, also if it is dropped.
@@ -121,21 +121,23 @@ final class LogShard: Sendable {
         if !isTaken { whenProcessed() }
     }
 
-    /// Queues the release of partitions.
-    func release(_ partitions: [Partition], because fault: Fault) {
+    /// Queues the release of groups.
+    func release(_ groups: [GroupID], because fault: Fault) {
         state.withLock { state in
-            for partition in partitions { state.releaseCounts[partition.group, default: 0] += 1 }
+            for group in groups { state.releaseCounts[group, default: 0] += 1 }
         }
-        submit(.order(.release(partitions, because: fault, askForPermit())))
+        submit(.order(.release(groups, because: fault)))
     }
 
-    /// Queues the removal of folders, which follows the releases before it.
-    func remove(_ folders: [ReplicaFolder]) { submit(.order(.remove(folders, askForPermit()))) }
+    /// Has the shard with the metadata log send a permit to this one.
+    func askForPermit() {
+        if !(first ?? self).submit(.issuePermit(to: self)) { submit(.permit(.withheld)) }
+    }
 
-    private func askForPermit() -> PendingPermit {
-        let permit = PendingPermit(for: queue)
-        if !(first ?? self).submit(.permit(permit)) { permit.issue(.withheld) }
-        return permit
+    /// Does slow work on a sync thread, and queues the command that it returns.
+    func runInBackground(_ work: @escaping @Sendable () -> LogThread.Command) {
+        let isTaken = disk.syncers.submit { [queue] in queue.push(work()) }
+        precondition(isTaken, "the pools of a disk outlive its log threads")
     }
 
     /// Notes that the thread has let go of a group, and the record that the journal keeps of it.

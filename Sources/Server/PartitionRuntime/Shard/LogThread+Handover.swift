@@ -18,12 +18,9 @@ extension LogThread {
 extension LogThread.Handover {
     /// Opens the log of a partition; blocks while it is recovered.
     ///
-    /// - Parameters:
-    ///   - record: The group's latest record in the journal of votes.
-    ///   - isSucceeding: Whether the partition was in use before, with another log or without one.
+    /// - Parameter record: The group's latest record in the journal of votes.
     static func open(
-        _ partition: Partition, by spec: ReplicaSpec, record: HardStateRecord?,
-        isSucceeding: Bool = false
+        _ partition: Partition, by spec: ReplicaSpec, record: HardStateRecord?
     ) -> Result<Self, Fault> {
         Result { () throws(Fault) in
             var random = SystemRandomNumberGenerator()
@@ -33,7 +30,7 @@ extension LogThread.Handover {
             if spec.folder != nil { reportRecovery(of: replica.log, in: partition) }
             return Self(
                 log: PartitionReplica(
-                    partition: partition, replica: replica, spec: spec, isSucceeding: isSucceeding))
+                    partition: partition, replica: replica, spec: spec, isSucceeding: false))
         }
     }
 
@@ -48,7 +45,8 @@ extension LogThread.Handover {
         log.abandon(.stopping)
     }
 
-    private static func reportRecovery(of log: Log, in partition: Partition) {
+    /// Logs what the recovery of a partition's log has found.
+    static func reportRecovery(of log: Log, in partition: Partition) {
         let (recovery, disk) = (log.recovery, partition.disk)
         if log.mayHaveOlderStores { disk.observe(.cleaningStateLost(partition)) }
         if recovery.cutBytes > 0 {

@@ -11,7 +11,9 @@ internal import Threading
 extension LogThread {
     /// Ends a turn of the node and performs its outputs.
     mutating func endTurn() {
-        let outputs = host.endTurn()
+        let outputs = loop.endTurn()
+        if let failure = node.journalFailure { disk.noteJournalFailure(failure) }
+        performOutputs()
         wal.startWork()
         // The control plane knows a leader before the callers that wait for one are woken.
         report(host.takeReports())
@@ -46,11 +48,7 @@ extension LogThread {
         case .read(let read):
             let queue = shard.queue
             disk.readers.submit { queue.push(.read(read, read.run())) }
-        case .remove(let replica, let removal):
-            guard let log = replica.partitionReplica else { return }
-            jobs.add(SegmentRemovalJob(partition: log.partition, removal: removal))
-        // The host reports these.
-        case .expired: break
+        case .remove, .expired, .journalFailed: break
         case .changed(let replica):
             guard let log = replica.partitionReplica else { return }
             log.publish(wakingLater: &readers)
@@ -61,9 +59,6 @@ extension LogThread {
             replica.partitionReplica?.answer(count, areCommitted: areCommitted && !disk.isRetired)
         case .event(let replica, let event):
             if let log = replica.partitionReplica { note(event, of: log) }
-        case .journalFailed(let error):
-            disk.noteJournalFailure(error)
-            for log in logs { log.failJournal(error) }
         }
     }
 
@@ -93,7 +88,7 @@ extension LogThread {
         // The disk is sound after a missed purge, and the rebuild reports the reason.
         guard let failure = log.takeFailure(), !log.replica.hasMissedPurge else { return }
         if failure.reason == .noSpace { disk.noteFull() }
-        if log.isRevivable {
+        if failure.isPassing {
             disk.observe(.resourcesLacking(log.partition, failure))
         } else {
             disk.observe(.storageFailed(log.partition, failure))

@@ -13,10 +13,10 @@ internal import Replication
 internal import Synchronization
 internal import Traces
 
-/// The log thread's state for a partition's replica: its callers, and how it reopens.
+/// The log thread's state for a partition's replica: its callers.
 ///
 /// Owned by the log thread.
-final class PartitionReplica {
+final class PartitionReplica: ShardReplica {
     let partition: Partition
     let replica: Replica
     var log: Log { replica.log }
@@ -31,11 +31,8 @@ final class PartitionReplica {
     /// Whether batches stay in the inbox until the node takes them.
     private(set) var isHeldBack = false
     private var hasReportedFailure = false
-    private var journalFailure: FileError?
-    /// How the log was opened, with the present settings.
     var spec: ReplicaSpec
-    /// Whether readers still see the snapshot from before the log was reopened.
-    private var isSucceeding: Bool
+    private var publisher: Publisher
     /// Callers that wait until the replica's leadership is confirmed.
     var confirmations = LeadershipConfirmations()
     /// Finds out which replicas keep up with the leader.
@@ -54,13 +51,9 @@ final class PartitionReplica {
         var traces: [TraceContext]
     }
 
-    /// The log thread's state for a partition's replica.
-    ///
-    /// - Parameter isSucceeding: Whether the partition had a log before in this process, or was
-    ///   withdrawn for lack of one.
-    init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool = false) {
+    init(partition: Partition, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool) {
         self.spec = spec
-        self.isSucceeding = isSucceeding || replica.raft.isRebuilding
+        publisher = Publisher(of: replica, isSucceeding: isSucceeding)
         self.partition = partition
         self.replica = replica
         arrivals = ArrivalWatch(replica, of: partition)
@@ -268,7 +261,7 @@ final class PartitionReplica {
     }
 
     /// The error after which the replica takes no records.
-    private var failure: FileError? { log.failure ?? journalFailure }
+    private var failure: FileError? { publisher.failure(of: replica) }
 
     var notLeader: Fault {
         Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
@@ -312,22 +305,16 @@ final class PartitionReplica {
     func publish(wakingLater readers: inout [ChangeQueue.Callback]) {
         arrivals.look(at: replica, of: partition)
         refuse(admissions.takeStale(at: replica), notLeader)
-        let failure = failure
+        let next = publisher.next(of: replica, after: partition.highWatermark)
         let state: PartitionState =
-            failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
-        if isSucceeding {
-            if let failure { return fail(failure) }
-            guard !replica.raft.isRebuilding else { return }
-            // After a restart a follower knows less to be committed, until it hears its leader.
-            guard replica.isAlone || log.highWatermark >= partition.highWatermark else { return }
-            isSucceeding = false
-            partition.resume(log.snapshot, state: state)
+            next.failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
+        if next.readers == .resume { partition.resume(log.snapshot, state: state) }
+        if next.readers != .keep {
+            readers += partition.publish(
+                log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
         }
-        readers += partition.publish(
-            log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
-        if let failure { fail(failure) }
-        partition.setLeading(
-            inTerm: replica.isReady && failure == nil ? replica.raft.term : nil)
+        if let failure = next.failure { fail(failure) }
+        partition.setLeading(inTerm: next.term)
     }
 
     /// Whether no other server can know more committed records.
@@ -350,7 +337,7 @@ final class PartitionReplica {
 
     /// Fails the partition after an error of the journal: terms and votes cannot be saved.
     func failJournal(_ error: FileError) {
-        journalFailure = error
+        publisher.journalFailure = error
         fail(error)
         refuseWaiting(uncertainty)
     }
@@ -378,9 +365,6 @@ final class PartitionReplica {
         failDeletions(fault)
         for callback in confirmations.endAll() { callback(.failure(fault)) }
     }
-
-    /// Whether the log has failed in a way that can pass, and can be reopened.
-    var isRevivable: Bool { log.failure?.isPassing == true }
 
     /// Returns the log's failure once, to be reported in the server's log.
     func takeFailure() -> FileError? {

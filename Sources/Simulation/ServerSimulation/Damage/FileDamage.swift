@@ -135,6 +135,7 @@ struct FileDamage {
         (machine.damage, machine.wasDamaged) = (damage, true)
         var random = random.fork()
         let apply = {
+            guard !world.isRebuilding(beside: machine) else { return }
             // Another act may have found the server sound meanwhile, and damaged the next one.
             for harm in harms where machine.isDamaged {
                 let path = harm.apply(to: machine.disk, image: image?.disk, &random)

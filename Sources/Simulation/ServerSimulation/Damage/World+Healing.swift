@@ -16,17 +16,30 @@ extension World {
         return history.state.movingCount == 0 && deadServers.isEmpty && flaws(of: process).isEmpty
     }
 
+    /// Whether another machine has an unfinished rebuild, even if its server is down.
+    func isRebuilding(beside machine: Machine) -> Bool {
+        // A call on the disk itself could set off a planned crash.
+        machines.contains {
+            $0 !== machine && $0.isWanted && !$0.disk.copy(seed: 0).asideFolders.isEmpty
+        }
+    }
+
     /// Describes what is wrong with the logs of a server.
     func flaws(of process: ServerProcess) -> [String] {
-        let disk = process.machine.disk
-        let names = ["/data", "/data/partitions"].flatMap { (try? disk.list($0)) ?? [] }
         let commits = process.machine.damage?.commits ?? [:]
-        return process.shards.failures.map { "\($0)" } + names.filter(DataDirectory.isAside)
+        return process.shards.failures.map { "\($0)" } + process.machine.disk.asideFolders
             + process.shards.replicas.flatMap { replica in
                 let isStopped = replica.raft.hasFailed || replica.raft.hasLostEntries
                 let isBehind = replica.raft.commit < commits[replica.group] ?? .zero
                 return isStopped || isBehind ? [replica.name] : replica.damagedStores
             }
+    }
+}
+
+extension SimulatedFileSystem {
+    fileprivate var asideFolders: [String] {
+        ["/data", "/data/partitions"].flatMap { (try? list($0)) ?? [] }.filter(
+            DataDirectory.isAside)
     }
 }
 

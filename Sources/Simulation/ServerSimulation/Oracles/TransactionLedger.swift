@@ -5,6 +5,7 @@ internal import CommitLog
 internal import Faults
 internal import GroupCore
 internal import HostCore
+internal import Participation
 internal import Records
 internal import Replication
 internal import TransactionCore
@@ -25,6 +26,8 @@ final class TransactionLedger {
 
     /// Whether servers were lost together with their data, after which transactions only have to end.
     var mayHaveLost = false
+    /// The transactions of which a group has had only offsets of deleted topics.
+    var voidTickets: Set<TransactionTicket> = []
     private let timeline: Timeline
     private let compactions: CompactionLedger
     private var entries: [Entry] = []
@@ -69,10 +72,10 @@ final class TransactionLedger {
         case .decided(_, .commit, _): timeline.mark(.transactionCommitted)
         case .decided(_, _, .timeout): timeline.mark(.transactionTimedOut)
         case .decided: timeline.mark(.transactionAborted)
-        case .orphanEnded(let transaction, _, _):
+        case .orphanEnded(let transaction, _, let participant):
             timeline.mark(.orphanEnded)
             expect(
-                false,
+                participant.groupID != nil && voidTickets.contains(transaction.ticket),
                 "a participant has a transaction of \(transaction.id) that its coordinator does not know"
             )
         }

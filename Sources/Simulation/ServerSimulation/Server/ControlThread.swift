@@ -99,7 +99,7 @@ final class ControlThread {
     }
 
     func submit(_ input: @escaping (ControlNode) -> Void) {
-        guard process.isAlive else { return }
+        guard process.isAlive, node != nil else { return }
         inputs.append(input)
         wake()
     }
@@ -115,7 +115,9 @@ final class ControlThread {
         let stall = stalledUntil - process.timeline.now
         guard stall <= 0 else { return waker.set(after: stall) { [self] in turn() } }
         node.now = process.time
-        node.follow(metadata)
+        outputs += node.beginTurn(following: metadata)
+        performOutputs()
+        guard !isBlocked, process.isAlive else { return }
         let taken = inputs
         inputs = []
         for input in taken { input(node) }

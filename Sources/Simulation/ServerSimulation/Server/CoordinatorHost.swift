@@ -4,7 +4,6 @@ internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
 internal import Coordination
-internal import Disk
 internal import Faults
 internal import GroupCore
 internal import HostCore
@@ -18,7 +17,7 @@ internal import TransactionCore
 /// Runs a ``Coordination/JointNode`` for each log of consumer groups that a server leads.
 final class CoordinatorHost {
     /// A coordinator for one term of its log.
-    private final class Tenure {
+    private final class CoordinatorTerm {
         let group: GroupID
         let term: Term
         var node: JointNode
@@ -40,14 +39,13 @@ final class CoordinatorHost {
 
     private unowned let process: ServerProcess
     private var terms: [GroupID: Term] = [:]
-    private var tenures: [Tenure] = []
-    /// The facts to move.
-    private var former: JointCore?
+    private var serving: [CoordinatorTerm] = []
     private var requestCount: UInt64 = 0
+    private var hasEnded = false
 
     init(_ process: ServerProcess) { self.process = process }
 
-    private var folder: String { process.directory.path + "/groups" }
+    private var folder: GroupFolder { GroupFolder(in: process.directory) }
     private var time: GroupTime {
         let time = process.time
         return GroupTime(
@@ -61,40 +59,33 @@ final class CoordinatorHost {
             : .consumerGroups
     }
 
-    /// Opens the log of a standalone server, or of a former one.
+    /// Opens the log of a standalone server, or begins the move of a former one.
     func open() throws(Fault) {
-        let files = process.directory.fileSystem
-        do throws(FileError) {
-            if !process.hasPeers { try files.createDirectory(folder) }
-            guard try files.status(of: folder) != nil else { return }
-            try files.syncDirectory(process.directory.path)
-        } catch {
-            throw Fault(error)
+        guard process.hasPeers else {
+            try folder.create()
+            _ = try openFolder()
+            return
         }
-        let spec = ReplicaSpec(
-            group: .consumerGroups, topic: GroupsTopic.name,
-            content: .own(folder: "groups", logGroup: 1, LogSettings()),
-            place: ReplicaPlace(only: process.identity.replica), hasPeers: false)
-        let log = try process.shards.thread(of: spec.group).openInternal(spec)
-        guard process.hasPeers else { return }
-        var core = JointCore(groups: GroupSettings(), seed: 0)
-        try log.forEachRecord(from: .zero, of: spec.name) { record throws(Fault) in
-            try core.replay(Fact(record))
-        }
-        (former, isMoving) = (core, true)
-        process.after(100) { [self] in move() }
+        try folder.finishRemoval()
+        isMoving = try folder.exists()
+        if isMoving { moveLater() }
     }
 
-    func end() { tenures = [] }
+    private func openFolder() throws(Fault) -> LogSnapshot {
+        try process.shards.thread(of: .consumerGroups).openInternal(
+            GroupFolder.spec(of: process.identity))
+    }
+
+    func end() { (serving, hasEnded) = ([], true) }
 
     // MARK: Serving
 
     /// The core that serves a log here; `nil` if none does.
     func core(of group: GroupID) -> JointCore? {
-        guard let tenure = tenures.first(where: { $0.group == group }),
-            case .serving = tenure.node.phase
+        guard let coordinator = serving.first(where: { $0.group == group }),
+            case .serving = coordinator.node.phase
         else { return nil }
-        return tenure.node.core
+        return coordinator.node.core
     }
 
     /// Notes the term in which this server leads a log; `nil` if it does not.
@@ -107,11 +98,11 @@ final class CoordinatorHost {
     }
 
     private func review(_ group: GroupID) {
-        if let place = tenures.firstIndex(where: { $0.group == group }) {
-            guard tenures[place].term != terms[group] else { return }
-            pass(.stop, to: tenures.remove(at: place))
+        if let place = serving.firstIndex(where: { $0.group == group }) {
+            guard serving[place].term != terms[group] else { return }
+            pass(.stop, to: serving.remove(at: place))
         }
-        guard !isMoving, let term = terms[group],
+        guard !isMoving, !hasEnded, let term = terms[group],
             let log = process.shards.replica(of: group)?.log.snapshot
         else { return }
         var settings = GroupSettings()
@@ -137,10 +128,10 @@ final class CoordinatorHost {
             process.world.offsets.check(
                 node.core.groups, of: group, before: term, in: process.world.history.state)
         }
-        let tenure = Tenure(group, term: term, node: node, timer: Alarm(process))
-        tenures.append(tenure)
-        passTopics(to: tenure)
-        perform(effects, of: tenure)
+        let coordinator = CoordinatorTerm(group, term: term, node: node, timer: Alarm(process))
+        serving.append(coordinator)
+        passTopics(to: coordinator)
+        perform(effects, of: coordinator)
     }
 
     private func hasTopic(_ number: UInt128) -> Bool {
@@ -175,59 +166,60 @@ final class CoordinatorHost {
         _ request: JointCore.Request, of group: GroupID,
         then reply: @escaping (JointCore.Response?, Term) -> Void
     ) {
-        guard let tenure = tenures.first(where: { $0.group == group }) else {
+        guard let coordinator = serving.first(where: { $0.group == group }) else {
             return reply(nil, .zero)
         }
-        passTopics(to: tenure)
+        passTopics(to: coordinator)
         requestCount += 1
-        let term = tenure.term
-        tenure.callers[RequestID(requestCount)] = { reply($0, term) }
-        pass(.request(RequestID(requestCount), request), to: tenure)
+        let term = coordinator.term
+        coordinator.callers[RequestID(requestCount)] = { reply($0, term) }
+        pass(.request(RequestID(requestCount), request), to: coordinator)
     }
 
     func noteDeletion(of topic: TopicID) {
-        for tenure in tenures { pass(.topicDeleted(topic.number), to: tenure) }
+        for coordinator in serving { pass(.topicDeleted(topic.number), to: coordinator) }
     }
 
-    private func passTopics(to tenure: Tenure, isConfirmed: Bool = false) {
+    private func passTopics(to coordinator: CoordinatorTerm, isConfirmed: Bool = false) {
         guard process.world.plan.hasGroups else { return }
         let topics = process.groups.topics
-        guard isConfirmed || topics != tenure.topics else { return }
-        tenure.topics = topics
-        pass(.topics(GroupTopics(topics), isConfirmed: isConfirmed), to: tenure)
+        guard isConfirmed || topics != coordinator.topics else { return }
+        coordinator.topics = topics
+        pass(.topics(GroupTopics(topics), isConfirmed: isConfirmed), to: coordinator)
     }
 
-    private func pass(_ input: JointNode.Input, to tenure: Tenure) {
+    private func pass(_ input: JointNode.Input, to coordinator: CoordinatorTerm) {
         var effects: [JointNode.Effect] = []
-        tenure.node.receive(.tick, at: time, into: &effects)
-        tenure.node.receive(input, at: time, into: &effects)
-        if case .serving = tenure.node.phase { tenure.node.core.groups.checkInvariants() }
-        perform(effects, of: tenure)
+        coordinator.node.receive(input, at: time, into: &effects)
+        coordinator.node.endTurn(at: time, into: &effects)
+        if case .serving = coordinator.node.phase { coordinator.node.core.groups.checkInvariants() }
+        perform(effects, of: coordinator)
     }
 
-    private func perform(_ effects: [JointNode.Effect], of tenure: Tenure) {
+    private func perform(_ effects: [JointNode.Effect], of coordinator: CoordinatorTerm) {
         for effect in effects {
             switch effect {
             case .answer(let id, let response):
-                guard let caller = tenure.callers.removeValue(forKey: id) else {
+                guard let caller = coordinator.callers.removeValue(forKey: id) else {
                     return process.timeline.fail("a coordinator of \(process.name) answers twice")
                 }
                 caller(response)
             case .append(let batch, let id):
-                process.shards.thread(of: tenure.group).append(
-                    batch, to: tenure.group, inTerm: tenure.term, usesReserve: id.usesReserve
+                process.shards.thread(of: coordinator.group).append(
+                    batch, to: coordinator.group, inTerm: coordinator.term,
+                    usesReserve: id.usesReserve
                 ) {
                     [self] result in
                     process.after(0) { [self] in
-                        pass(.appended(id, result.map(\.offsets)), to: tenure)
+                        pass(.appended(id, result.map(\.offsets)), to: coordinator)
                     }
                 }
             case .moveLogStart(let offset):
                 process.timeline.mark(.groupSnapshot)
-                process.shards.thread(of: tenure.group).deleteRecords(
-                    of: tenure.group, before: offset)
-            case .confirmDeleted(let topics): confirmDeleted(topics, for: tenure)
-            case .errand(let errand): run(errand, for: tenure)
+                process.shards.thread(of: coordinator.group).deleteRecords(
+                    of: coordinator.group, before: offset)
+            case .confirmDeleted(let topics): confirmDeleted(topics, for: coordinator)
+            case .task(let task): run(task, for: coordinator)
             case .observe(.transaction(let observation)):
                 process.trace("\(observation)")
                 process.world.transactions.note(observation)
@@ -238,26 +230,26 @@ final class CoordinatorHost {
             }
         }
         let hasTimers = process.world.plan.hasTransactions || process.world.plan.hasGroups
-        guard hasTimers, let deadline = tenure.node.nextDeadline else {
+        guard hasTimers, let deadline = coordinator.node.nextDeadline else {
             return
         }
-        tenure.timer.set(after: max(0, deadline - process.time.milliseconds)) {
-            [self, weak tenure] in
-            if let tenure { pass(.tick, to: tenure) }
+        coordinator.timer.set(after: max(0, deadline - process.time.milliseconds)) {
+            [self, weak coordinator] in
+            if let coordinator { pass(.tick, to: coordinator) }
         }
     }
 
-    private func run(_ errand: Errand, for tenure: Tenure) {
-        let report: (Errand.Result) -> Void = { [self] result in
-            process.after(0) { [self] in pass(.errandEnded(result), to: tenure) }
+    private func run(_ task: CoordinatorTask, for coordinator: CoordinatorTerm) {
+        let report: (CoordinatorTask.Result) -> Void = { [self] result in
+            process.after(0) { [self] in pass(.taskEnded(result), to: coordinator) }
         }
-        switch errand {
+        switch task {
         case .call(let calls): process.transactions.send(calls) { report(.replied($0, $1)) }
         case .confirmLeadership:
-            process.shards.thread(of: tenure.group).confirmLeadership(of: tenure.group) {
+            process.shards.thread(of: coordinator.group).confirmLeadership(of: coordinator.group) {
                 [process] result in
-                let term = process.shards.replica(of: tenure.group)?.raft.term
-                report(.confirmed((try? result.get()) != nil && term == tenure.term))
+                let term = process.shards.replica(of: coordinator.group)?.raft.term
+                report(.confirmed((try? result.get()) != nil && term == coordinator.term))
             }
         case .allocateProducerID:
             process.control.request("allocate") { node, done throws(Fault) in
@@ -269,59 +261,60 @@ final class CoordinatorHost {
         }
     }
 
-    private func confirmDeleted(_ topics: [UInt128], for tenure: Tenure) {
-        guard tenures.contains(where: { $0 === tenure }) else { return }
+    private func confirmDeleted(_ topics: [UInt128], for coordinator: CoordinatorTerm) {
+        guard serving.contains(where: { $0 === coordinator }) else { return }
         process.control.request("catch up") { node, done in
             node.proposals.catchUp(then: done)
         } reply: { [self] (result: Result<Void, Fault>) in
             guard case .success = result else {
-                return process.after(1000) { [self] in confirmDeleted(topics, for: tenure) }
+                return process.after(1000) { [self] in confirmDeleted(topics, for: coordinator) }
             }
-            for topic in topics where !hasTopic(topic) { pass(.topicDeleted(topic), to: tenure) }
-            passTopics(to: tenure, isConfirmed: true)
+            for topic in topics where !hasTopic(topic) {
+                pass(.topicDeleted(topic), to: coordinator)
+            }
+            passTopics(to: coordinator, isConfirmed: true)
         }
     }
 
     // MARK: Founding
 
+    private func moveLater() { process.after(100) { [self] in if !hasEnded { move() } } }
+
     /// Copies the facts of the former standalone server, once this server leads all partitions.
     private func move() {
-        guard let former, terms.count == GroupsTopic.partitionCount else {
-            return process.after(100) { [self] in move() }
+        guard terms.count == GroupsTopic.partitionCount else { return moveLater() }
+        var core = JointCore(groups: GroupSettings(), seed: 0)
+        do throws(Fault) {
+            guard try folder.exists() else { return finishMove() }
+            defer { process.shards.perform(.release([.consumerGroups], because: .stopping)) }
+            try openFolder().forEachRecord(from: .zero, of: GroupsTopic.name) {
+                record throws(Fault) in try core.replay(Fact(record))
+            }
+        } catch {
+            // The convergence finds a move that never ends.
+            return process.shards.ask(.flush) { [self] _ in moveLater() }
         }
-        var batchers = Array(
-            repeating: FactBatcher(timestamp: process.time.wall), count: GroupsTopic.partitionCount)
-        for fact in former.snapshotFacts {
-            // The few facts of a run fill no batch.
-            _ = batchers[GroupsTopic.partition(of: fact.subject)].add(fact)
-        }
-        copy(batchers.indices.map { batchers[$0].flush() }[...])
+        let batches = FactDivision(
+            of: core, among: GroupsTopic.partitionCount, at: process.time.wall,
+            by: GroupsTopic.partition)
+        process.shards.ask(.flush) { [self] _ in copy(batches) }
     }
 
-    private func copy(_ batches: ArraySlice<BatchBuffer?>) {
-        guard let first = batches.first else { return finishMove() }
-        guard let batch = first else { return copy(batches.dropFirst()) }
-        let group = GroupID(topic: GroupsTopic.id, partition: batches.startIndex)
+    private func copy(_ batches: FactDivision) {
+        var batches = batches
+        guard let (number, batch) = batches.next() else { return finishMove() }
+        let group = GroupID(topic: GroupsTopic.id, partition: number)
         process.shards.thread(of: group).append(batch, to: group) { [self] result in
-            guard case .success = result else { return process.after(100) { [self] in move() } }
-            process.after(0) { [self] in copy(batches.dropFirst()) }
+            guard case .success = result else { return moveLater() }
+            process.after(0) { [self] in copy(batches) }
         }
     }
 
     private func finishMove() {
-        process.shards.perform(.release([.consumerGroups], because: ReplicaCallers.notLeader))
-        process.shards.ask(.flush) { [self] _ in
-            do throws(FileError) {
-                try process.directory.fileSystem.rename(folder, to: folder + ".moved")
-                try process.directory.fileSystem.syncDirectory(process.directory.path)
-            } catch {
-                // The disk has stopped, and the next start repeats the move.
-                return
-            }
-            (former, isMoving) = (nil, false)
-            process.timeline.mark(.groupsMoved)
-            process.control.submit { $0.releaseGroupLog() }
-            for group in terms.keys.sorted() { note(group, leading: terms[group]) }
-        }
+        guard (try? folder.remove()) != nil else { return moveLater() }
+        isMoving = false
+        process.timeline.mark(.groupsMoved)
+        process.control.submit { $0.releaseGroupLog() }
+        for group in terms.keys.sorted() { note(group, leading: terms[group]) }
     }
 }

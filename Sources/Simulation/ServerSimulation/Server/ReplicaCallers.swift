@@ -11,7 +11,16 @@ internal import Records
 internal import Replication
 
 /// The appends and confirmations that wait for one open replica.
-final class ReplicaCallers {
+final class ReplicaCallers: ShardReplica {
+    /// The readers of a partition.
+    final class Readers {
+        let (name, group): (String, GroupID)
+        /// The high watermark that they see.
+        var end = Offset.zero
+
+        init(of spec: ReplicaSpec) { (name, group) = (spec.name, spec.group) }
+    }
+
     /// A committed batch.
     struct Appended {
         var offsets: Range<Offset>
@@ -29,8 +38,12 @@ final class ReplicaCallers {
         var completion: Completion<Appended>
     }
 
-    /// How the replica was opened, with the present settings.
+    let partition: Readers
+    let replica: Replica
     var spec: ReplicaSpec
+    var publisher: Publisher
+    /// Whether the last publication had a failure.
+    var hasFailed = false
     /// The log start offset and the term of leadership that were published last.
     var start = Offset.zero
     var leadingTerm: Term?
@@ -50,17 +63,21 @@ final class ReplicaCallers {
 
     static let notLeader = Fault(.notLeader, "the partition has another leader, or none")
 
-    init(_ spec: ReplicaSpec) { self.spec = spec }
+    init(partition: Readers, replica: Replica, spec: ReplicaSpec, isSucceeding: Bool) {
+        self.partition = partition
+        self.replica = replica
+        self.spec = spec
+        publisher = Publisher(of: replica, isSucceeding: isSucceeding)
+    }
 
     var hasBatches: Bool { !queued.isEmpty || admissions.hasGrants }
 
     /// Gives the queued batches to the node, if it takes them.
-    func appendQueued(to replica: Replica, of node: ReplicaNode) {
+    func appendQueued(to node: ReplicaNode) {
         guard hasBatches else { return }
         let bytes = queued.reduce(0) { $0 + $1.buffer.count }
-        guard replica.log.failure != nil || node.takesBatches(of: bytes, for: replica) else {
-            return
-        }
+        guard publisher.failure(of: replica) != nil || node.takesBatches(of: bytes, for: replica)
+        else { return }
         var appends: [Append] = []
         for append in admissions.takeGranted(at: replica) + takeQueued() {
             if append.term ?? replica.raft.term == replica.raft.term {
@@ -78,7 +95,7 @@ final class ReplicaCallers {
                     append.completion(.failure(Fault(result.failure ?? .closed, of: spec.name)))
                     continue
                 }
-                keep(append, result.outcomes[place], count: counts[place], at: replica, of: node)
+                keep(append, result.outcomes[place], count: counts[place], of: node)
             }
         } catch {
             for append in appends { append.completion(.failure(Self.notLeader)) }
@@ -86,8 +103,7 @@ final class ReplicaCallers {
     }
 
     private func keep(
-        _ append: Append, _ outcome: Log.AppendOutcome, count: Int64, at replica: Replica,
-        of node: ReplicaNode
+        _ append: Append, _ outcome: Log.AppendOutcome, count: Int64, of node: ReplicaNode
     ) {
         switch outcome {
         case .appended(let offset), .duplicate(let offset):

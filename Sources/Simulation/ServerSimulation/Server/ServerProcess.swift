@@ -21,7 +21,7 @@ final class ServerProcess {
     var membership: StoreMembership?
     var random: SplitMix64
     var policy: LinkPolicy
-    /// Whether the server has entered its cluster after this start.
+    /// Whether the server has entered its cluster after this start, and does not stop.
     private(set) var isReady = false
 
     private(set) lazy var shards = ShardSet(self, count: shardCount)
@@ -154,10 +154,14 @@ final class ServerProcess {
         } reply: { [self] (_: Result<Void, Fault>) in
             after(0) { [self] in
                 timeline.mark(.handedOver)
+                isReady = false
                 control.stop()
-                shards.close()
-                world.crash(machine, .kill, downFor: pause)
-                afterwards()
+                control.end()
+                coordinators.end()
+                shards.close { [self] in
+                    world.crash(machine, .kill, downFor: pause)
+                    afterwards()
+                }
             }
         }
     }

@@ -96,16 +96,18 @@ final class ShardSet {
     func perform(_ command: ReplicaCommand) {
         switch command {
         case .open: preconditionFailure("an opening blocks its caller")
-        case .release(let groups, _):
-            for (shard, part) in router.split(groups, by: \.self) { threads[shard].release(part) }
+        case .release(let groups, let fault):
+            for (shard, part) in router.split(groups, by: \.self) {
+                threads[shard].order(.release(part, because: fault))
+            }
         case .remove(let folders):
-            for (shard, part) in router.split(folders) { threads[shard].remove(part) }
+            for (shard, part) in router.split(folders) { threads[shard].order(.remove(part)) }
         case .configure(let groups, let settings):
             for (shard, part) in router.split(groups, by: \.self) {
-                threads[shard].configure(part, settings)
+                threads[shard].order(.configure(part, settings))
             }
         case .host(let command):
-            for (shard, part) in router.split(command) { threads[shard].perform(part) }
+            for (shard, part) in router.split(command) { threads[shard].order(.host(part)) }
         }
     }
 
@@ -132,10 +134,17 @@ final class ShardSet {
     // MARK: Ending
 
     /// Syncs and closes all logs.
-    func close() {
-        for thread in threads { thread.close() }
-        // The next start removes what is left.
-        if process.isAlive { try? commons?.closeWAL(in: process.directory.wal) }
+    func close(then resume: @escaping () -> Void) {
+        var missingCount = threads.count
+        for thread in threads {
+            thread.stop { [self] in
+                missingCount -= 1
+                guard missingCount == 0 else { return }
+                // The next start removes what is left.
+                try? commons?.closeWAL(in: process.directory.wal)
+                resume()
+            }
+        }
     }
 
     func end() {

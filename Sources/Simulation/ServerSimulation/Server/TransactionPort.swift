@@ -2,7 +2,9 @@
 
 internal import ClusterCore
 internal import ControlCore
+internal import Coordination
 internal import Faults
+internal import GroupCore
 internal import HostCore
 internal import Participation
 internal import Records
@@ -98,13 +100,32 @@ final class TransactionPort {
         }
     }
 
+    /// Whether all the offsets that a transaction has in a log of groups are of deleted topics.
+    ///
+    /// These can return after a restart, when the transaction has ended; they are then aborted.
+    private func isVoid(_ transaction: TransactionIdentity, in log: GroupID) -> Bool {
+        let records = process.coordinators.core(of: log)?.groups
+            .snapshotRecords(from: nil, countMax: .max).records
+        let topics = (records ?? []).compactMap { record -> UInt128? in
+            guard case .pending(_, _, _, let offset?) = record, offset.transaction == transaction
+            else { return nil }
+            return offset.committed.topicID
+        }
+        let existing = process.world.history.state.topics.map(\.id.number)
+        return !topics.isEmpty && !topics.contains(where: existing.contains)
+    }
+
     private func serve(_ call: TransactionCall, then reply: @escaping (TransactionReply) -> Void) {
         let group = log(of: call.destination)
         guard case .end(let transaction, let outcome, let participant) = call else {
             return process.coordinators.request(.call(call), of: group, then: reply)
         }
+        let isVoid = participant.groupID != nil && isVoid(transaction, in: group)
+        if isVoid { process.world.transactions.voidTickets.insert(transaction.ticket) }
         let finish: (TransactionReply) -> Void = { [process] answer in
-            if answer == .closed { process.world.transactions.noteEnd(of: transaction, outcome) }
+            if answer == .closed, !isVoid {
+                process.world.transactions.noteEnd(of: transaction, outcome)
+            }
             reply(answer)
         }
         guard participant.groupID == nil else {

@@ -55,12 +55,14 @@ struct Chaos {
         }
     }
 
-    /// Fails one write or sync; an operator restarts the server later.
+    /// Fails one write or sync; an operator restarts the server later, unless the sync only lacked room.
     private mutating func failDisk(of machine: Machine) {
         guard !machine.isDiskFailing else { return }
         machine.isDiskFailing = true
         let (disk, trigger) = (machine.disk, FaultPlan.Trigger.onCall(random.pick(1...10)))
-        if random.happens(percent: 50) {
+        let lacksRoom = random.happens(percent: 50)
+        disk.faults.syncLacksRoom = lacksRoom
+        if !lacksRoom, random.happens(percent: 50) {
             disk.faults.write = trigger
         } else {
             disk.faults.sync = trigger
@@ -68,7 +70,7 @@ struct Chaos {
         timeline.after(duration(200...3000)) { [world] in
             (disk.faults.write, disk.faults.sync) = (.never, .never)
             machine.isDiskFailing = false
-            world.crash(machine, .kill, downFor: 10)
+            if !lacksRoom { world.crash(machine, .kill, downFor: 10) }
         }
     }
 

@@ -52,6 +52,20 @@ struct GossipSettingsTests {
         }
     }
 
+    @Test("a value in the file is taken as it is written, whatever type YAML gives it")
+    func scalars() throws {
+        for text in ["007", "1e3", "no", "0x1F"] {
+            try withFile("node.rack: &place \(text)\nnode.id: *place\n") { path in
+                let entries = try SettingsLoader(file: path).load().entries
+                let values = entries.filter { ["node.id", "node.rack"].contains($0.key) }
+                #expect(values.map(\.value) == [text, text])
+            }
+        }
+        try withFile("gossip.seeds:\n  - host: a\n") { path in
+            #expect(SettingsLoader(file: path).check().map(\.code) == [.configurationUnreadable])
+        }
+    }
+
     @Test("a list where one value belongs is refused, as before")
     func listElsewhere() throws {
         try withFile("node.id:\n  - a\n  - b\n") { path in

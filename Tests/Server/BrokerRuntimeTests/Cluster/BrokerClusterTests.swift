@@ -145,11 +145,10 @@ struct BrokerClusterTests {
             }
             let next: Offset? = await withCheckedContinuation { continuation in
                 partition.shard.submit(
-                    .order(
-                        .inspect { host in
-                            let replica = host.node.replica(of: partition.group)
-                            continuation.resume(returning: replica?.log.nextOffset)
-                        }))
+                    .inspect { host in
+                        let replica = host.node.replica(of: partition.group)
+                        continuation.resume(returning: replica?.log.nextOffset)
+                    })
                 hold.close()
             }
             #expect(try #require(next) <= end)

@@ -146,7 +146,7 @@ struct ShardTests {
             }
             let gate = BlockingQueue<Void>()
             defer { gate.close() }
-            partition.shard.submit(.order(.inspect { _ in _ = gate.takeOne() }))
+            partition.shard.submit(.inspect { _ in _ = gate.takeOne() })
             try await eventually("another server leads") {
                 try cluster.running.contains {
                     try $0.serverNumber != leader && $0.partition("logs", 0).isLeading

@@ -2,11 +2,11 @@
 
 internal import Records
 
-/// The transactional ids that wait for an errand of which one runs at a time.
-struct ErrandQueue: Sendable {
-    /// The number of errands that were begun.
+/// The transactional ids that wait for a task of which one runs at a time.
+struct TaskQueue: Sendable {
+    /// The number of tasks that were begun.
     private(set) var begunCount: UInt64 = 0
-    /// The number of the last errand that has succeeded.
+    /// The number of the last task that has succeeded.
     private(set) var succeededCount: UInt64 = 0
     private var isRunning = false
     private var ids: [TransactionalID] = []
@@ -17,16 +17,16 @@ struct ErrandQueue: Sendable {
         if members.insert(id).inserted { ids.append(id) }
     }
 
-    /// Whether to begin an errand now.
+    /// Whether to begin a task now.
     mutating func begin() -> Bool {
         guard !isRunning, !ids.isEmpty else { return false }
         (isRunning, begunCount) = (true, begunCount + 1)
         return true
     }
 
-    /// Ends the errand, and removes and returns the ids.
+    /// Ends the task, and removes and returns the ids.
     mutating func finish(succeeded: Bool) -> [TransactionalID] {
-        precondition(isRunning, "no errand was begun")
+        precondition(isRunning, "no task was begun")
         if succeeded { succeededCount = begunCount }
         defer { (isRunning, ids, members) = (false, [], []) }
         return ids

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// Work outside of a coordinator's log that its owner does for it.
-package enum Errand: Sendable, Equatable {
+package enum CoordinatorTask: Sendable, Equatable {
     /// Make calls; each has a result of its own.
     case call([TransactionCall])
     /// Ask a majority whether this server still leads the log in the coordinator's term.
     case confirmLeadership
     case allocateProducerID
 
-    /// The result of an errand.
+    /// The result of a task.
     package enum Result: Sendable, Equatable {
         case replied(TransactionCall, TransactionReply)
         case confirmed(Bool)

@@ -12,8 +12,8 @@ internal import Replication
 ///
 /// Invariant: a leader changes the members only by a goal that was current at some moment of its term. An
 /// older one could undo an earlier leader's change, after which the replicas that it brings back are removed.
-final class GroupSteward {
-    /// The steward's state for an open replica.
+final class GroupReconciler {
+    /// The reconciler's state for an open replica.
     private final class Charge {
         var syncingAlone: SyncPolicy
         /// Whether that policy applies with other replicas too.
@@ -237,19 +237,19 @@ final class GroupSteward {
                 charge.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
             let raft = replica.raft
-            let heirs = raft.followers.filter { follower in
+            let candidates = raft.followers.filter { follower in
                 follower.isVoter && follower.isActive
                     && policy.eligible.contains(follower.id.server)
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
                     && (departs || follower.id.server == preferred)
             }
-            guard let heir = heirs.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
+            guard let target = candidates.max(by: { ($0.match, $0.id) < ($1.match, $1.id) }) else {
                 continue
             }
             charge.lastTransfer = now
             room -= 1
-            node.perform(.transfer(to: heir.id), of: replica.group)
+            node.perform(.transfer(to: target.id), of: replica.group)
         }
     }
 
@@ -258,20 +258,20 @@ final class GroupSteward {
         guard let replica = node.replica(of: group), replica.isReady else {
             throw Fault(.notLeader, "another server leads the Raft group")
         }
-        let heir = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
-        guard let heir else { throw Fault(.overloaded, "server \(server) is not a voter yet") }
-        node.perform(.transfer(to: heir.id), of: group)
+        let target = replica.raft.followers.first { $0.isVoter && $0.id.server == server }
+        guard let target else { throw Fault(.overloaded, "server \(server) is not a voter yet") }
+        node.perform(.transfer(to: target.id), of: group)
     }
 
     /// Begins to transfer all groups that have other voters, and returns them.
     func handOver() -> [GroupID] {
         node.sortedReplicas.filter { $0.raft.role == .leader }.compactMap { replica in
             let voters = replica.raft.configuration.voters
-            let heir = replica.raft.followers
+            let target = replica.raft.followers
                 .filter { $0.isActive && voters.contains($0.id) }
                 .max { ($0.match, $0.id) < ($1.match, $1.id) }
-            guard let heir else { return nil }
-            node.perform(.transfer(to: heir.id), of: replica.group)
+            guard let target else { return nil }
+            node.perform(.transfer(to: target.id), of: replica.group)
             return replica.group
         }
     }

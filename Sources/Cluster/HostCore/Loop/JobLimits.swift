@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import DequeModule
+internal import Replication
+
+/// The jobs of a shard that have not ended: no kind takes all threads from the syncs.
+struct JobLimits {
+    /// Jobs that share a limit.
+    enum Kind {
+        case reopening, check, cleaning, segmentRemoval, folderRemoval
+
+        var runningMax: Int {
+            switch self {
+            case .cleaning: 1
+            case .check, .segmentRemoval, .folderRemoval: 2
+            case .reopening: 4
+            }
+        }
+    }
+
+    private var runningCounts: [Kind: Int] = [:]
+    /// The jobs over their kind's limit, the latest last; one for each folder, run of segments or log.
+    private var waiting: [Kind: Deque<ShardJob>] = [:]
+    /// The number of jobs that change each group's files.
+    private var groupCounts: [GroupID: Int] = [:]
+
+    var isEmpty: Bool { runningCounts.values.allSatisfy { $0 == 0 } }
+
+    /// Whether a job of a kind would start at once.
+    func hasRoom(for kind: Kind) -> Bool { runningCounts[kind, default: 0] < kind.runningMax }
+
+    /// Whether a job changes a group's files, or waits to do so.
+    func changeFiles(of group: GroupID) -> Bool { groupCounts[group] != nil }
+
+    /// Takes a job; returns whether it starts now.
+    mutating func add(_ job: ShardJob) -> Bool {
+        if let group = job.group { groupCounts[group, default: 0] += 1 }
+        guard hasRoom(for: job.kind) else {
+            waiting[job.kind, default: []].append(job)
+            return false
+        }
+        runningCounts[job.kind, default: 0] += 1
+        return true
+    }
+
+    /// Notes that a job has run; returns the job that starts in its place.
+    mutating func end(_ job: ShardJob) -> ShardJob? {
+        if let group = job.group, let count = groupCounts[group] {
+            groupCounts[group] = count > 1 ? count - 1 : nil
+        }
+        if let next = waiting[job.kind]?.popFirst() { return next }
+        runningCounts[job.kind, default: 0] -= 1
+        return nil
+    }
+}
+
+extension ShardJob {
+    fileprivate var kind: JobLimits.Kind {
+        switch self {
+        case .reopen: .reopening
+        case .check: .check
+        case .clean: .cleaning
+        case .removeSegments: .segmentRemoval
+        case .removeAside, .removeFolder: .folderRemoval
+        }
+    }
+}

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+package import Disk
+internal import RaftCore
+package import Records
+package import Replication
+
+/// Decides what the callers of a replica see of it.
+package struct Publisher {
+    /// The next state for callers.
+    package struct Publication {
+        package enum Readers {
+            /// They keep the snapshot from before the log was reopened.
+            case keep
+            /// They get the first snapshot of the reopened log.
+            case resume
+            case follow
+        }
+
+        package var readers: Readers
+        /// The error after which the replica takes no records.
+        package var failure: FileError?
+        /// The term in which the replica leads.
+        package var term: Term?
+    }
+
+    /// The error of the journal, which fails all replicas.
+    package var journalFailure: FileError?
+    private var isSucceeding: Bool
+
+    /// - Parameter isSucceeding: Whether the partition was in use before, with another log or none.
+    package init(of replica: Replica, isSucceeding: Bool) {
+        self.isSucceeding = isSucceeding || replica.raft.isRebuilding
+    }
+
+    /// The error after which a replica takes no records.
+    package func failure(of replica: Replica) -> FileError? {
+        replica.log.failure ?? journalFailure
+    }
+
+    /// Returns the state to publish.
+    ///
+    /// - Parameter shown: The high watermark that readers see.
+    package mutating func next(of replica: Replica, after shown: @autoclosure () -> Offset)
+        -> Publication
+    {
+        let failure = failure(of: replica)
+        let term = failure == nil && replica.isReady ? replica.raft.term : nil
+        guard isSucceeding else {
+            return Publication(readers: .follow, failure: failure, term: term)
+        }
+        // After a restart a follower knows less to be committed, until it hears its leader.
+        guard failure == nil, !replica.raft.isRebuilding,
+            replica.isAlone || replica.log.highWatermark >= shown()
+        else { return Publication(readers: .keep, failure: failure) }
+        isSucceeding = false
+        return Publication(readers: .resume, term: term)
+    }
+}

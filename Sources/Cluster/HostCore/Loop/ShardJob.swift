@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+package import Disk
+package import Faults
+package import Records
+package import Replication
+
+/// Slow work of a ``ShardLoop``, which shares no state with the loop while it runs.
+package enum ShardJob: Sendable {
+    /// Open a log again; the record is that of its group in the journal.
+    case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
+    case check(DamageCheck)
+    case clean(CleaningStep)
+    case removeSegments(GroupID, SegmentRemoval)
+    /// Delete the earlier files of a replica that was rebuilt.
+    case removeAside(ReplicaSpec)
+    case removeFolder(ReplicaFolder)
+
+    package enum Outcome {
+        case reopened(Result<Replica, Fault>)
+        case checked(SegmentCheck.Result)
+        case cleaned(LogError?)
+        /// After an error, the next start removes the remaining files.
+        case removed(FileError?)
+    }
+
+    /// A job that has run.
+    ///
+    /// `@unchecked Sendable`: the thread that has opened a replica does not use it afterwards.
+    package struct Ended: @unchecked Sendable {
+        package let job: ShardJob
+        package let outcome: Outcome
+    }
+
+    /// The group whose files the job changes.
+    var group: GroupID? {
+        switch self {
+        case .reopen(let spec, _, _), .removeAside(let spec): spec.group
+        case .clean(let step): step.group
+        case .removeSegments(let group, _): group
+        case .check, .removeFolder: nil
+        }
+    }
+
+    /// Does the work; blocks.
+    package func run(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Ended {
+        Ended(job: self, outcome: outcome(in: directory, now: now, seed: seed))
+    }
+
+    private func outcome(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Outcome {
+        do throws(FileError) {
+            switch self {
+            case .reopen(let spec, let record, let setsAside):
+                return .reopened(
+                    Result { () throws(Fault) in
+                        try spec.prepareReopening(in: directory, settingAside: setsAside)
+                        return try spec.open(in: directory, record: record, now: now, seed: seed)
+                    })
+            case .check(let check): return .checked(check.segment.run())
+            case .clean(let step): return .cleaned(step.run())
+            case .removeSegments(_, let removal): try removal.run().get()
+            case .removeAside(let spec): try spec.removeAside(in: directory)
+            case .removeFolder(let folder): try directory.remove(folder)
+            }
+            return .removed(nil)
+        } catch {
+            return .removed(error)
+        }
+    }
+}

@@ -1,0 +1,394 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import DequeModule
+internal import Disk
+package import Faults
+internal import RaftCore
+package import Replication
+
+/// The decisions of one log shard: the order of commands, permits, reopening and stopping.
+///
+/// ```
+/// running ──stop──▶ stopping ──endTurn──▶ finishing ──synced──▶ vouching ──synced, close──▶ closed
+/// ```
+///
+/// A turn of the owner sets the node's time and makes calls, then calls ``advance()`` and ``endTurn()``.
+/// It performs the outputs after each call. Appends, reads and completed syncs go to the ``node``.
+package final class ShardLoop<Open: ShardReplica> {
+    private enum Phase: Comparable {
+        case running
+        /// The owner appends the last records.
+        case stopping
+        /// These are being synced.
+        case finishing
+        /// The journal's record of the logs' durable ends is being synced.
+        case vouching
+        case closed
+    }
+
+    private enum Waiting {
+        case order(ShardOrder<Open.Handle>)
+        case request(HostRequest, (Result<HostResponse, Fault>) -> Void)
+    }
+
+    package let host: ReplicaHost
+    package let node: ReplicaNode
+    /// Whether the disk takes records; opening a log may copy its end.
+    package var hasRoom = true
+    /// Whether the data directory must not be changed any more: another volume may lie in its place.
+    package var isRetired = false
+
+    private let directory: DataDirectory
+    private var phase = Phase.running
+    private var outputs: Deque<ShardOutput<Open>> = []
+    /// An order that has to wait, and those after it.
+    private var backlog: Deque<Waiting> = []
+    /// The permits for the releases and removals in the backlog, in their order.
+    private var permits: Deque<DiscardPermit> = []
+    /// The shards that wait for a permit of this one.
+    private var applicants: Deque<(DiscardPermit) -> Void> = []
+    private var reopens: [GroupID: PendingReopen<Open.Handle>] = [:]
+    private var jobs = JobLimits()
+
+    package init(_ host: ReplicaHost, in directory: DataDirectory) {
+        self.host = host
+        self.directory = directory
+        node = host.node
+    }
+
+    /// Whether the shard takes new records.
+    package var isRunning: Bool { phase == .running }
+    /// Whether all is durable after a ``ShardOrder/stop``, so that the owner calls ``close()``.
+    package var isFinished: Bool { phase == .vouching && node.isSynced }
+    /// Whether the loop has let go of all replicas, and takes no more.
+    package var isClosed: Bool { phase == .closed }
+    /// Whether a job has yet to end.
+    package var hasJobs: Bool { !jobs.isEmpty }
+
+    /// The time from the present turn until the next one has work without any input.
+    package var idleMilliseconds: Int64 {
+        guard cleans else { return node.idleMilliseconds }
+        return min(node.idleMilliseconds, max(now, host.cleaner.wakeTime) - now)
+    }
+
+    /// The open replicas, sorted by group.
+    package var replicas: [Open] { node.sortedReplicas.compactMap { $0.owner as? Open } }
+
+    package func replica(of group: GroupID) -> Open? { node.replica(of: group)?.owner as? Open }
+
+    /// Removes and returns the next action for the owner.
+    package func nextOutput() -> ShardOutput<Open>? { outputs.popFirst() }
+
+    private var now: Int64 { node.now.milliseconds }
+    /// Whether compaction goes on; the next start removes the files of an unfinished pass.
+    private var cleans: Bool { phase == .running && !isRetired }
+
+    private func partition(of group: GroupID) -> Open.Handle? {
+        replica(of: group)?.partition ?? reopens[group]?.partition
+    }
+
+    private func note(_ event: ShardEvent, of group: GroupID) {
+        if let partition = partition(of: group) { outputs.append(.event(partition, event)) }
+    }
+
+    // MARK: Inputs
+
+    /// Runs a replica that was just opened.
+    package func adopt(_ open: Open) {
+        guard !isClosed else {
+            return outputs.append(.ended(open.partition, open, because: .stopping, nil))
+        }
+        host.add(open.replica, open.spec, for: open)
+        if let failure = node.journalFailure { outputs.append(.journalFailed(open, failure)) }
+        outputs.append(.adopted(open))
+    }
+
+    /// Processes a message from another server.
+    package func receive(_ message: consuming NodeMessage) {
+        // More entries would have to be synced too, so a busy leader could delay the end for ever.
+        if phase != .running { message.messages.removeAll { !$0.entries.isEmpty } }
+        host.receive(message)
+    }
+
+    package func submit(_ order: ShardOrder<Open.Handle>) {
+        switch order {
+        case .host(let command) where command.isUrgent: return host.perform(command)
+        case .release, .remove: if !isClosed { outputs.append(.needsPermit) }
+        default: break
+        }
+        backlog.append(.order(order))
+        runBacklog()
+    }
+
+    /// Responds after the earlier orders; metrics and elections do not wait for a slow disk.
+    package func request(
+        _ request: HostRequest, then reply: @escaping (Result<HostResponse, Fault>) -> Void
+    ) {
+        switch request {
+        case .listLeaderships, .handOver: carryOut(.request(request, reply))
+        default:
+            backlog.append(.request(request, reply))
+            runBacklog()
+        }
+    }
+
+    /// Issues a permit for a shard, once the events that are committed now survive a crash.
+    package func issuePermit(to applicant: @escaping (DiscardPermit) -> Void) {
+        applicants.append(applicant)
+        runBacklog()
+    }
+
+    /// Takes the answer to the earliest ``ShardOutput/needsPermit`` without one.
+    package func receive(_ permit: DiscardPermit) { permits.append(permit) }
+
+    /// Takes the outcome of a job; the replicas may have changed since it was planned.
+    package func end(_ ended: ShardJob.Ended) {
+        if let next = jobs.end(ended.job) { start(next) }
+        switch (ended.job, ended.outcome) {
+        case (.reopen(let spec, _, _), .reopened(let result)): endReopening(by: spec, result)
+        case (.check(let check), .checked(let result)) where !isClosed:
+            host.repairs.end(check, result)
+        case (.clean(let step), .cleaned(let error)) where cleans: host.cleaner.end(step, error)
+        default: break
+        }
+        runBacklog()
+    }
+
+    // MARK: Turns
+
+    /// Takes the steps that the inputs of this turn allow.
+    ///
+    /// The end of the turn may begin a sync, for which a release or a rebuild would have to wait again.
+    package func advance() {
+        runBacklog()
+        performRepairs()
+        guard cleans else { return }
+        if let step = host.cleaner.nextStep() { add(.clean(step)) }
+        for (group, event) in host.cleaner.takeEvents() { note(.cleaning(event), of: group) }
+    }
+
+    /// Ends the turn; the owner performs the loop's outputs, and then the node's that are returned.
+    ///
+    /// The loop itself takes care of expired records and of the removal of segments.
+    package func endTurn() -> [ReplicaNode.Output] {
+        precondition(outputs.isEmpty, "the owner has outputs to perform")
+        if phase == .stopping {
+            phase = .finishing
+            node.syncAll()
+        }
+        var ended = host.endTurn()
+        if phase == .finishing, node.isSynced {
+            phase = .vouching
+            node.vouch()
+            ended += host.endTurn()
+        }
+        for output in ended {
+            switch output {
+            case .remove(let replica, let removal) where replica.owner != nil:
+                add(.removeSegments(replica.group, removal))
+            case .journalFailed(let error): outputs += replicas.map { .journalFailed($0, error) }
+            default: break
+            }
+        }
+        performRepairs()
+        return ended
+    }
+
+    /// Closes the logs whose failure can pass, and takes other slow steps; called once a second.
+    ///
+    /// - Returns: The replicas to which something has happened lately.
+    package func tend() -> [Open] {
+        let active = host.tend().compactMap { $0.owner as? Open }
+        for replica in node.sortedReplicas where replica.log.failure?.isPassing == true {
+            guard !replica.isSyncing, node.journalFailure == nil else { continue }
+            closeLog(of: replica.group, forRebuild: false)
+        }
+        beginReopenings()
+        let kept = host.takeKept()
+        if !kept.isEmpty { submit(.remove(kept)) }
+        performRepairs()
+        return active
+    }
+
+    /// Lets go of all replicas, and refuses all further commands.
+    ///
+    /// - Returns: The replicas, whose logs the owner closes.
+    package func close() -> [Open] {
+        phase = .closed
+        node.endLastTurn()
+        let open = replicas
+        for open in open { host.remove(open.replica.group) }
+        for (_, reopen) in reopens.sorted(by: { $0.key < $1.key }) {
+            outputs.append(.ended(reopen.partition, nil, because: .stopping, nil))
+        }
+        reopens = [:]
+        runBacklog()
+        return open
+    }
+
+    /// Checks the invariants that hold after each turn.
+    package func checkInvariants() {
+        host.checkInvariants()
+        precondition(
+            reopens.keys.allSatisfy { node.replica(of: $0) == nil },
+            "a group is open, and waits to be opened")
+    }
+
+    // MARK: Orders
+
+    /// Carries out the orders up to the first one that has to wait.
+    private func runBacklog() {
+        while !applicants.isEmpty, let permit = host.permitDiscard() {
+            applicants.removeFirst()(permit)
+        }
+        while let first = backlog.first, isDue(first) { carryOut(backlog.removeFirst()) }
+    }
+
+    private func isDue(_ waiting: Waiting) -> Bool {
+        switch waiting {
+        case .order(.release(let groups, _)):
+            (isClosed || !permits.isEmpty) && !host.isSyncing(any: groups)
+                && !groups.contains(where: jobs.changeFiles)
+        case .order(.remove): isClosed || !permits.isEmpty
+        default: true
+        }
+    }
+
+    private func carryOut(_ waiting: Waiting) {
+        switch waiting {
+        case .order(.release(let groups, let fault)):
+            let permit = permits.popFirst()
+            for group in groups { release(group, because: fault, by: permit) }
+        case .order(.remove(let folders)):
+            // The next start removes them.
+            guard !isClosed else { return }
+            for folder in host.filterRemovable(folders, by: permits.removeFirst()) {
+                add(.removeFolder(folder))
+            }
+        case .order(.reopen(let partition, let spec, let fault)):
+            keep(partition, by: spec, after: fault)
+        case .order(.configure(let groups, let settings)):
+            for group in groups { configure(group, settings) }
+        case .order(.host(let command)): host.perform(command)
+        case .order(.stop):
+            guard phase == .running else { return }
+            phase = .stopping
+            node.writeAheadLog?.isClosing = true
+            outputs.append(.stopping)
+        case .request(let request, let reply):
+            let response = Result { () throws(Fault) -> HostResponse in
+                guard !isClosed else { throw .stopping }
+                return try host.respond(to: request)
+            }
+            outputs.append(.reply { reply(response) })
+        }
+    }
+
+    /// Applies a topic's settings to a log, now or when it is reopened.
+    private func configure(_ group: GroupID, _ settings: TopicSettings) {
+        reopens[group]?.spec.configure(settings)
+        replica(of: group)?.spec.configure(settings)
+        do throws(LogError) {
+            try host.configure(group, settings)
+        } catch {
+            note(.settingsFailed(error), of: group)
+        }
+    }
+
+    /// Releases a group; its files are not touched afterwards.
+    private func release(_ group: GroupID, because fault: Fault, by permit: DiscardPermit?) {
+        let open = replica(of: group)
+        if let partition = partition(of: group) {
+            outputs.append(.ended(partition, open, because: fault, permit))
+        }
+        reopens[group] = nil
+        host.repairs.forget(group)
+        if open != nil { host.remove(group, discardingBy: permit) }
+        outputs.append(.released(group, open == nil ? node.journalRecord(of: group) : nil))
+    }
+
+    // MARK: Jobs
+
+    private func add(_ job: ShardJob) { if jobs.add(job) { start(job) } }
+
+    private func start(_ job: ShardJob) {
+        outputs.append(.run(job, for: job.group.flatMap(partition)))
+    }
+
+    private func performRepairs() {
+        for work in host.repairs.takeWork() {
+            switch work {
+            case .check(let check): add(.check(check))
+            case .rebuild(let group, let members): rebuild(group, formerMembers: members)
+            case .mark(let group): if let open = replica(of: group) { outputs.append(.mark(open)) }
+            case .removeAside(let group):
+                if let open = replica(of: group) { add(.removeAside(open.spec)) }
+            case .event(let group, let event): note(.repair(event), of: group)
+            }
+        }
+    }
+
+    // MARK: Reopening
+
+    /// Keeps a partition without a log until the shortage has passed, or until it is rebuilt.
+    private func keep(_ partition: Open.Handle, by spec: ReplicaSpec, after fault: Fault?) {
+        guard !isClosed else {
+            return outputs.append(.ended(partition, nil, because: .stopping, nil))
+        }
+        reopens[spec.group] = PendingReopen(partition: partition, spec: spec)
+        guard let fault, !fault.isShortage else { return }
+        reopens[spec.group]?.next = .max
+        host.repairs.noteUnopened(spec.group, because: fault)
+    }
+
+    private func closeLog(of group: GroupID, forRebuild: Bool) {
+        guard let open = replica(of: group) else { return }
+        host.remove(group)
+        outputs.append(.closed(open, forRebuild: forRebuild))
+        keep(open.partition, by: open.spec, after: nil)
+    }
+
+    private func rebuild(_ group: GroupID, formerMembers: [ReplicaID]) {
+        guard !isRetired else { return }
+        closeLog(of: group, forRebuild: true)
+        guard var reopen = reopens[group] else { return }
+        (reopen.spec.formerMembers, reopen.setsAside, reopen.next) = (formerMembers, true, 0)
+        reopens[group] = reopen
+        outputs.append(.rebuilding(reopen.partition))
+        beginReopenings()
+    }
+
+    private func beginReopenings() {
+        guard !reopens.isEmpty, hasRoom else { return }
+        let due = reopens.filter { group, reopen in
+            reopen.next <= now && !jobs.changeFiles(of: group)
+                && host.mayReopen(reopen.spec, in: directory)
+        }
+        for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {
+            guard jobs.hasRoom(for: .reopening) else { return }
+            add(.reopen(reopen.spec, node.journalRecord(of: group), setsAside: reopen.setsAside))
+        }
+    }
+
+    private func endReopening(by spec: ReplicaSpec, _ result: Result<Replica, Fault>) {
+        // The loop may have been closed meanwhile.
+        guard let reopen = reopens[spec.group] else { return }
+        switch result {
+        case .success(let replica):
+            note(.reopened(replica.log, forRebuild: reopen.setsAside), of: spec.group)
+            reopens[spec.group] = nil
+            adopt(
+                Open(partition: reopen.partition, replica: replica, spec: spec, isSucceeding: true))
+            if reopen.spec != spec, let settings = reopen.spec.topicSettings {
+                configure(spec.group, settings)
+            }
+        case .failure(let fault) where fault.isShortage: reopens[spec.group]?.backOff(at: now)
+        case .failure(let fault):
+            note(.reopeningFailed(fault), of: spec.group)
+            keep(reopen.partition, by: reopen.spec, after: fault)
+        }
+        beginReopenings()
+    }
+}

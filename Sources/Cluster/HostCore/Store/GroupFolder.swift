@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Disk
+package import Faults
+internal import Replication
+
+/// The folder `groups/`, in which a standalone server keeps the log of its consumer groups.
+///
+/// All methods block.
+package struct GroupFolder: Sendable {
+    private let directory: DataDirectory
+
+    package init(in directory: DataDirectory) { self.directory = directory }
+
+    private var files: any FileSystem { directory.fileSystem }
+    private var path: String { directory.path + "/" + DataDirectory.groupsName }
+    /// The folder's path while it is being removed.
+    private var emptiedPath: String { path + ".moved" }
+
+    /// The replica of the log.
+    package static func spec(of identity: NodeIdentity) -> ReplicaSpec {
+        var settings = LogSettings()
+        settings.segmentSizeMax = GroupsTopic.segmentSize
+        settings.checkpointInterval = UInt64(GroupsTopic.segmentSize)
+        return ReplicaSpec(
+            group: .consumerGroups, topic: GroupsTopic.name,
+            content: .own(
+                folder: DataDirectory.groupsName, logGroup: GroupID.consumerGroups.high, settings),
+            place: ReplicaPlace(only: identity.replica), hasPeers: false)
+    }
+
+    package func exists() throws(Fault) -> Bool {
+        try onDisk { () throws(FileError) in try files.status(of: path) != nil }
+    }
+
+    package func create() throws(Fault) {
+        try onDisk { () throws(FileError) in
+            try files.createDirectory(path)
+            try files.syncDirectory(directory.path)
+        }
+    }
+
+    /// Removes the folder after its facts have moved to a cluster.
+    ///
+    /// It is renamed first: a folder with half of its files would pass for older facts.
+    package func remove() throws(Fault) {
+        if try exists() {
+            try onDisk { () throws(FileError) in try files.rename(path, to: emptiedPath) }
+        }
+        try finishRemoval()
+    }
+
+    /// Removes what an interrupted ``remove()`` has left.
+    package func finishRemoval() throws(Fault) {
+        try onDisk { () throws(FileError) in
+            guard try files.status(of: emptiedPath) != nil else { return }
+            // The rename must be durable before any file goes.
+            try files.syncDirectory(directory.path)
+            for name in try files.list(emptiedPath) { try files.remove(emptiedPath + "/" + name) }
+            try files.removeDirectory(emptiedPath)
+            try files.syncDirectory(directory.path)
+        }
+    }
+
+    private func onDisk<Value>(_ body: () throws(FileError) -> Value) throws(Fault) -> Value {
+        try Result(catching: body).mapError { Fault($0) }.get()
+    }
+}

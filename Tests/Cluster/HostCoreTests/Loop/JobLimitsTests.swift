@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Testing
+
+@testable import HostCore
+
+@Suite("The jobs of a shard")
+struct JobLimitsTests {
+    @Test("wait in order behind their kind's limit, and keep their groups busy until they end")
+    func limits() throws {
+        let spec = try HostCluster().stores[0].spec
+        let folder = try #require(spec.folder)
+        var jobs = JobLimits()
+        let starts = [ShardJob.removeFolder(folder), .removeFolder(folder), .removeAside(spec)]
+            .map { jobs.add($0) }
+        #expect(starts == [true, true, false])
+        #expect(jobs.changeFiles(of: spec.group) && jobs.hasRoom(for: .reopening))
+        guard case .removeAside? = jobs.end(.removeFolder(folder)) else {
+            Issue.record("the waiting job does not start")
+            return
+        }
+        #expect(!jobs.hasRoom(for: .folderRemoval))
+        _ = jobs.end(.removeFolder(folder))
+        #expect(jobs.changeFiles(of: spec.group) && !jobs.isEmpty)
+        _ = jobs.end(.removeAside(spec))
+        #expect(!jobs.changeFiles(of: spec.group) && jobs.isEmpty)
+    }
+}
