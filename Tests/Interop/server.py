@@ -174,8 +174,11 @@ def eventually(condition, within=60, what="the condition"):
     """Waits until a condition holds, and gives what it gave."""
     deadline = time.monotonic() + within
     while True:
+        began = time.monotonic()
         result = condition()
         if result:
             return result
         assert time.monotonic() < deadline, f"{what} did not come to hold in {within} s"
-        time.sleep(0.01)
+        # A costly condition, such as one that starts a client, leaves the servers half of the
+        # time. A cheap one may take one step of many, so the pause does not grow by itself.
+        time.sleep(min(0.2, max(0.01, time.monotonic() - began)))

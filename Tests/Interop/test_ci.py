@@ -126,3 +126,42 @@ def test_the_soak_continues_with_the_next_seeds_until_a_batch_fails(ci, tmp_path
 def test_a_timed_stage_of_the_soak_ends_after_its_duration(ci):
     status, lines, _ = ci("soak power-cuts", POWER_CUTS_MINUTES="0.01", SOAK_MINUTES="60")
     assert (status, lines[-1]) == (0, "3 passed, 0 failed")
+
+
+def soak_stages(lines):
+    return [name for name in stages(lines) if name not in ("tools", "build", "optimized-build")]
+
+
+def test_the_soak_goes_on_with_the_stages_that_passed_longest_ago(ci, tmp_path):
+    passes = tmp_path / ".build/soak-passes"
+    passes.mkdir()
+    names = [line.split()[0] for line in ci("soak --status")[1][:-1]]
+    for name in names:
+        (passes / name).write_text("9000000 abc 600\n")
+    (passes / "repairs").write_text("1000000 abc 300\n")
+    (passes / "applications").write_text("2000000 abc 300\n")
+    (passes / "model").unlink()
+    assert soak_stages(ci("soak --for 26")[1]) == ["model", "repairs", "applications"]
+    assert all(" abc " not in (passes / name).read_text() for name in ("model", "repairs"))
+    # A stage that takes longer than the whole time still runs.
+    (passes / "kubernetes").write_text("1000000 abc 600\n")
+    assert soak_stages(ci("soak --for 1")[1]) == ["kubernetes"]
+    assert ci("soak --for soon")[0] == 64
+
+
+def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tmp_path):
+    def status():
+        code, lines, _ = ci("soak --status")
+        return code, [line.split()[0] for line in lines[:-1] if "has not" not in line], lines[-1]
+
+    git = tmp_path / "bin/git"
+    git.write_text('#!/bin/bash\n[ "$1" = status ] || echo first\n')
+    git.chmod(0o755)
+    ci("soak model repairs planted-bugs fuzz", PLANTED_BUGS="3", FUZZ_MINUTES="1")
+    assert status() == (1, ["repairs", "model"], "2 of 20 stages have passed on first")
+    ci("soak model", FAIL="^check-model")
+    git.write_text('#!/bin/bash\n[ "$1" = status ] || echo second\n')
+    assert status() == (1, ["repairs"], "0 of 20 stages have passed on second")
+    for line in ci("soak --status")[1][:-1]:
+        (tmp_path / ".build/soak-passes" / line.split()[0]).write_text("1000000 second 1\n")
+    assert status()[0] == 0
