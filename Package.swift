@@ -86,9 +86,9 @@ func benchmark(_ name: String, in folder: String, _ dependencies: [Target.Depend
         name: name, dependencies: dependencies, path: "Benchmarks/\(folder)", swiftSettings: shared)
 }
 
-/// Tests in `Tests/PATH`, which mirrors `Sources`.
+/// Tests in `Tests/PATH`, which mirrors `Sources`; they also depend on their module and its dependencies.
 func tests(
-    _ path: String, _ dependencies: [Target.Dependency], exclude: [String] = [],
+    _ path: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = [],
     settings: [SwiftSetting] = shared
 ) -> Target {
     .testTarget(
@@ -153,6 +153,7 @@ let package = Package(
         module("Base/Expressions", ["Bytes"], settings: pure),
         module("Base/Records", ["Positions", "Bytes"], settings: pure),
         module("Base/Compression", ["CZlib", "CCodecs"], settings: pure),
+        module("Base/Repeats"),
         module("Base/Threading", ["Sharing", "Faults", deque]),
         module("Base/Sockets", [nioCore, logging]),
         .target(name: "CX509", dependencies: [tls], path: "Sources/Base/CX509"),
@@ -180,7 +181,7 @@ let package = Package(
         module(
             "Consensus/Peers",
             [
-                "Replication", "CommitLog", "Encryption", "Sockets", "Records", "Faults", "Bytes",
+                "Replication", "CommitLog", "Encryption", "Sockets", "Records", "Repeats", "Faults", "Bytes",
                 nioCore, nioPosix, crypto, deque, logging,
             ]),
 
@@ -235,7 +236,7 @@ let package = Package(
             [
                 "Participation",
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
-                "RaftCore", "CommitLog", "Disk", "Records", "Faults", "Sharing", "Bytes", deque,
+                "RaftCore", "CommitLog", "Disk", "Records", "Repeats", "Faults", "Sharing", "Bytes", deque,
                 logging,
             ]),
         module(
@@ -256,7 +257,7 @@ let package = Package(
                 "Callers", "Members", "Coordination",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
-                "CommitLog", "Disk", "Records", "Faults", "Bytes", deque, logging,
+                "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
             ]),
         module(
             "Server/Admin",
@@ -291,14 +292,14 @@ let package = Package(
                 "TransactionCore", "Participation",
                 "KafkaProtocol", "Sasl", "BrokerRuntime", "Traces", "Meters", "GroupCore",
                 "ClusterCore", "AccessCore", "CommitLog", "Encryption", "Sockets", "Records",
-                "Faults", "Bytes", nioCore, nioPosix, nioTLS, deque, logging,
+                "Repeats", "Faults", "Bytes", nioCore, nioPosix, nioTLS, deque, logging,
             ]),
         module(
             "Protocols/LogAPI",
             [
                 "AccessCore", "Records", "Faults", "Bytes", grpcCore, grpcProtobuf, swiftProtobuf,
             ], settings: generated),
-        module("Protocols/GoAway", [grpcTransport, nioCore, http2]),
+        module("Protocols/GoAway", [grpcCore, grpcTransport, nioCore, http2]),
         module(
             "Protocols/LogService",
             [
@@ -395,174 +396,66 @@ let package = Package(
             dependencies: [
                 "BrokerRuntime", "ClusterCore", "Replication", "Disk", "Faults", "Bytes", logging,
             ], path: "Tests/BrokerSupport", swiftSettings: shared),
-        tests("Base/BytesTests", ["Bytes"]),
-        tests("Base/ExpressionsTests", ["Expressions"]),
-        tests("Base/RecordsTests", ["TestSupport", "Records", "Bytes"], exclude: ["Golden"]),
-        tests(
-            "Base/CompressionTests", ["TestSupport", "Compression", "Bytes", "CCodecs"],
+        tests("Base/BytesTests"),
+        tests("Base/ExpressionsTests"),
+        tests("Base/RecordsTests", ["TestSupport"], exclude: ["Golden"]),
+        tests("Base/CompressionTests", ["TestSupport", "Bytes"],
             exclude: ["Golden"]),
-        tests(
-            "Base/EncryptionTests",
-            [
-                "TestSupport", "SecuritySupport", "Encryption", "Faults", "Sockets", nioCore,
-                nioEmbedded, nioPosix, tls, certificates, asn1, logging,
-            ]),
-        tests("Base/ThreadingTests", ["Threading", "Sharing", "Faults", deque]),
-        tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk", "Disk"]),
-        tests(
-            "Storage/CommitLogTests",
-            [
-                "TestSupport", "CommitLog", "SimulatedDisk", "PosixDisk", "Disk", "Compression",
-                "Records", "Bytes",
-            ],
+        tests("Base/EncryptionTests", ["TestSupport", "SecuritySupport", nioEmbedded, nioPosix]),
+        tests("Base/ThreadingTests"),
+        tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk"]),
+        tests("Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],
             exclude: ["Golden/Files"]),
-        tests("Consensus/RaftCoreTests", ["RaftCore", "Positions", "Bytes"]),
+        tests("Consensus/RaftCoreTests"),
         tests("Consensus/RaftScenariosTests", ["RaftCore", "Positions"], exclude: ["Scenarios"]),
-        tests(
-            "Consensus/ReplicationTests",
-            [
-                "TestSupport", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",
-                "Records", "Positions", "Bytes",
-            ],
+        tests("Consensus/ReplicationTests", ["TestSupport", "SimulatedDisk", "Positions"],
             exclude: ["Golden"]),
-        tests(
-            "Consensus/PeersTests",
-            [
-                "TestSupport", "Peers", "Replication", "RaftCore", "CommitLog", "Records", "Faults",
-                "Bytes", nioCore, nioEmbedded, nioPosix, logging,
-            ],
+        tests("Consensus/PeersTests", ["TestSupport", "RaftCore", nioEmbedded],
             exclude: ["Golden"]),
-        tests("Gossip/SerfWireTests", ["SerfWire", "Bytes"], exclude: ["Golden"]),
-        tests("Gossip/SwimCoreTests", ["SwimCore", "SerfWire", "Bytes"]),
-        tests("Gossip/SerfCoreTests", ["SerfCore", "SwimCore", "SerfWire", "Bytes"]),
-        tests(
-            "Gossip/MembershipTests",
-            [
-                "TestSupport", "Membership", "SerfCore", "SwimCore", "SerfWire", "Sockets", "Bytes",
-                nioCore, nioPosix, crypto, lifecycle, logging, metrics, metricsTesting,
-            ]),
+        tests("Gossip/SerfWireTests", exclude: ["Golden"]),
+        tests("Gossip/SwimCoreTests"),
+        tests("Gossip/SerfCoreTests"),
+        tests("Gossip/MembershipTests", ["TestSupport", metricsTesting]),
         tests(
             "Gossip/SerfAgentTests",
             [
                 "TestSupport", "Membership", "SerfCore", "SwimCore", "SerfWire", "Bytes", nioCore,
                 nioPosix, lifecycle, logging,
             ]),
-        tests("Cluster/AccessCoreTests", ["TestSupport", "AccessCore", "Faults", "Bytes"]),
-        tests("Cluster/ClusterCoreTests", ["ClusterCore", "AccessCore", "Faults", "Bytes"]),
-        tests(
-            "Cluster/ControlCoreTests",
-            [
-                "TestSupport", "ControlCore", "HostCore", "ClusterCore", "Replication", "RaftCore",
-                "SimulatedDisk", "Disk", "Records", "Faults",
-            ]),
-        tests(
-            "Cluster/HostCoreTests",
-            [
-                "HostCore", "Participation", "ClusterCore", "Replication", "RaftCore", "CommitLog",
-                "SimulatedDisk", "Disk", "Records", "Faults",
-            ]),
-        tests("Cluster/ParticipationTests", ["TestSupport", "Participation", "Records", "Bytes"]),
-        tests("Cluster/GroupCoreTests", ["GroupCore", "Participation", "Records", "Bytes"]),
-        tests(
-            "Cluster/TransactionCoreTests",
-            ["TestSupport", "TransactionCore", "GroupCore", "Participation", "Records", "Bytes"]),
-        tests(
-            "Cluster/CoordinationTests",
-            [
-                "Coordination", "TransactionCore", "GroupCore", "Participation", "Replication",
-                "Records", "Faults", "Bytes",
-            ]),
-        tests("Server/TelemetryTests", ["Telemetry", "Faults", "Bytes", logging]),
-        tests("Server/MetersTests", ["Meters", metrics]),
-        tests("Server/AdminTests", ["Admin", "LogAPI", "Faults", "Bytes", swiftProtobuf]),
-        tests("Server/TracesTests", ["Traces", "Meters", "Bytes", tracing]),
-        tests(
-            "Server/PartitionRuntimeTests",
-            [
-                "TestSupport", "PartitionRuntime", "HostCore", "Threading", "Traces", "Meters",
-                "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "PosixDisk",
-                "Disk", "Records", "Faults", "Bytes", deque, logging,
-            ]),
-        tests(
-            "Server/CoordinatorsTests",
-            [
-                "TestSupport", "Coordinators", "PartitionRuntime", "Traces", "Meters", "HostCore",
-                "GroupCore", "TransactionCore", "ClusterCore", "Replication", "SimulatedDisk",
-                "Disk", "Records",
-                "Faults", logging,
-            ]),
-        tests(
-            "Server/BrokerRuntimeTests",
-            [
-                "TestSupport", "BrokerSupport", "BrokerRuntime", "Coordinators", "PartitionRuntime",
-                "Traces", "Meters", "ControlCore", "HostCore", "GroupCore", "TransactionCore",
-                "Participation", "ClusterCore",
-                "AccessCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "PosixDisk",
-                "Disk", "Threading", "Compression", "Records", "Faults", "Bytes", logging,
-            ]),
-        tests(
-            "Server/AgentTests",
-            [
-                "TestSupport", "SecuritySupport", "CordwoodClient", "Agent", "Encryption", "Sasl",
-                "LogAPI", "BrokerRuntime", "Telemetry", "ClusterCore", "AccessCore", "Peers",
-                "Membership", "SerfCore", "CommitLog", "SimulatedDisk", "Sockets", "CSystemCalls",
-                "Disk", "Records", "Faults", "Bytes", grpcCore, grpcTransport, swiftProtobuf,
-                nioCore, nioPosix, lifecycle, logging,
-            ]),
-        tests("Protocols/SaslTests", ["SecuritySupport", "Sasl", "AccessCore", "Bytes", crypto]),
-        tests("Protocols/KafkaProtocolTests", ["KafkaProtocol", "Bytes"], exclude: ["Golden"]),
-        tests(
-            "Protocols/KafkaServiceTests",
-            [
-                "TestSupport", "SecuritySupport", "BrokerSupport", "KafkaService", "KafkaProtocol",
-                "Sasl", "BrokerRuntime", "PartitionRuntime", "Traces", "GroupCore", "ClusterCore",
-                "AccessCore", "CommitLog", "SimulatedDisk", "Disk", "Threading", "Compression",
-                "Records", "Faults", "Bytes", crypto, nioCore, nioEmbedded, logging,
-            ]),
-        tests(
-            "Protocols/GoAwayTests", ["GoAway", grpcTransport, nioCore, nioEmbedded, http2, hpack]),
-        tests("Protocols/LogAPITests", ["LogAPI", "Records", swiftProtobuf]),
-        tests(
-            "Protocols/LogServiceTests",
-            [
-                "BrokerSupport", "LogService", "LogAPI", "BrokerRuntime", "GroupCore",
-                "Coordinators", "Participation", "TransactionCore", "ClusterCore", "AccessCore",
-                "SimulatedDisk", "Disk", "Compression", "Records",
-                "Faults", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf, logging,
-            ]),
-        tests(
-            "Client/CordwoodClientTests",
-            [
-                "CordwoodTesting", "CordwoodClient", "LogAPI", "Records", "Faults", "Bytes",
-                grpcCore, grpcTransport, grpcProtobuf, nioCore, nioEmbedded, logging,
-            ]),
-        tests("Client/CordwoodTestingTests", ["CordwoodTesting", "CordwoodClient", logging]),
-        tests(
-            "Client/CertificatesTests",
-            ["Certificates", "Records", "Faults", certificates, asn1]),
-        tests(
-            "Client/CommandsTests",
-            [
-                "Commands", "CordwoodTesting", "CordwoodClient", "LogAPI", "Agent", "Membership",
-                "SerfCore",
-                "SwimCore", "SerfWire", "PosixDisk", "Faults", "Bytes", arguments, swiftProtobuf,
-                logging,
-            ]),
-        tests("Simulation/SimulationCoreTests", ["SimulationCore"]),
-        tests(
-            "Simulation/SimulationTests",
-            [
-                "TestSupport", "Simulation", "SimulationCore", "GroupCore", "Replication",
-                "RaftCore", "CommitLog", "SimulatedDisk", "Disk", "Records", "Positions", "Bytes",
-            ]),
-        tests(
-            "Simulation/ServerSimulationTests",
-            ["ServerSimulation", "SimulationCore", "ClusterCore"]),
-        tests(
-            "Simulation/GossipSimulationTests",
-            [
-                "TestSupport", "GossipSimulation", "SimulationCore", "SerfCore", "SwimCore",
-                "SerfWire",
-            ]),
+        tests("Cluster/AccessCoreTests", ["TestSupport"]),
+        tests("Cluster/ClusterCoreTests"),
+        tests("Cluster/ControlCoreTests", ["TestSupport", "SimulatedDisk"]),
+        tests("Cluster/HostCoreTests", ["SimulatedDisk"]),
+        tests("Cluster/ParticipationTests", ["TestSupport"]),
+        tests("Cluster/GroupCoreTests"),
+        tests("Cluster/TransactionCoreTests", ["TestSupport"]),
+        tests("Cluster/CoordinationTests"),
+        tests("Server/TelemetryTests"),
+        tests("Server/MetersTests"),
+        tests("Server/AdminTests"),
+        tests("Server/TracesTests"),
+        tests("Server/PartitionRuntimeTests", ["TestSupport", "SimulatedDisk", "PosixDisk"]),
+        tests("Server/CoordinatorsTests", ["TestSupport", "Traces", "Meters", "SimulatedDisk", "Disk"]),
+        tests("Server/BrokerRuntimeTests", ["TestSupport", "BrokerSupport", "RaftCore", "SimulatedDisk", "PosixDisk", "Compression"]),
+        tests("Server/AgentTests", ["TestSupport", "SecuritySupport", "CordwoodClient", "LogAPI", "CommitLog", "SimulatedDisk", swiftProtobuf]),
+        tests("Protocols/SaslTests", ["SecuritySupport"]),
+        tests("Protocols/KafkaProtocolTests", exclude: ["Golden"]),
+        tests("Protocols/KafkaServiceTests", ["TestSupport", "SecuritySupport", "BrokerSupport", "PartitionRuntime", "SimulatedDisk", "Disk", "Threading", "Compression", crypto, nioEmbedded]),
+        tests("Protocols/GoAwayTests", [nioEmbedded, hpack]),
+        tests("Protocols/LogAPITests"),
+        tests("Protocols/LogServiceTests", ["BrokerSupport", "Coordinators", "Participation", "SimulatedDisk", "Disk", "Compression", logging]),
+        tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
+        tests("Client/CordwoodTestingTests"),
+        tests("Client/CertificatesTests"),
+        tests("Client/CommandsTests", ["CordwoodTesting", "LogAPI", "SwimCore", swiftProtobuf]),
+        tests("Simulation/SimulationCoreTests"),
+        tests("Simulation/SimulationTests", ["TestSupport", "Bytes"]),
+        tests("Simulation/ServerSimulationTests"),
+        tests("Simulation/GossipSimulationTests", ["TestSupport"]),
     ]
 )
+
+for tests in package.targets where tests.isTest {
+    guard let module = package.targets.first(where: { $0.name + "Tests" == tests.name }) else { continue }
+    tests.dependencies += [Target.Dependency(stringLiteral: module.name)] + module.dependencies
+}

@@ -49,8 +49,9 @@ struct Answer: Sendable, Equatable {
 
 extension Answer {
     init(decoding payload: EntryBytes) throws(FrameFlaw) {
-        var reader = FieldReader(payload)
-        guard let id: UInt64 = reader.integer(), let flags: UInt8 = reader.integer() else {
+        var reader = ByteReader(payload.array)
+        guard let id: UInt64 = try? reader.integer(), let flags: UInt8 = try? reader.integer()
+        else {
             throw .malformed("an answer")
         }
         guard flags != 0 else {
@@ -63,8 +64,9 @@ extension Answer {
         self.init(id: id, result: .failure(fault))
     }
 
-    private static func fault(_ flags: UInt8, from reader: inout FieldReader) -> Fault? {
-        guard let code: UInt32 = reader.integer(), let message = reader.text(sizeMax: textSizeMax)
+    private static func fault(_ flags: UInt8, from reader: inout ByteReader) -> Fault? {
+        guard let code: UInt32 = try? reader.integer(),
+            let message = reader.text(sizeMax: textSizeMax)
         else { return nil }
         // A newer server may know more codes.
         var fault = Fault(ErrorCode(rawValue: Int(code)) ?? .unexpectedAnswer, message)
@@ -73,7 +75,7 @@ extension Answer {
             fault.hint = hint
         }
         if flags & offsetsFlag != 0 {
-            guard let first: Int64 = reader.integer(), let end: Int64 = reader.integer(),
+            guard let first: Int64 = try? reader.integer(), let end: Int64 = try? reader.integer(),
                 first <= end
             else { return nil }
             fault.validOffsets = first..<end

@@ -24,8 +24,9 @@ struct Call: Sendable, Equatable {
 
 extension Call {
     init(decoding payload: EntryBytes) throws(FrameFlaw) {
-        var reader = FieldReader(payload)
-        guard let id: UInt64 = reader.integer(), let kind: UInt16 = reader.integer() else {
+        var reader = ByteReader(payload.array)
+        guard let id: UInt64 = try? reader.integer(), let kind: UInt16 = try? reader.integer()
+        else {
             throw .malformed("a call")
         }
         self.init(id: id, kind: kind, payload: reader.rest())

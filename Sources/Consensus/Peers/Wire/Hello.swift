@@ -69,16 +69,19 @@ struct Hello: Sendable, Equatable {
 extension Hello {
     /// Decodes the first frame of another server.
     init(decoding payload: EntryBytes) throws(FrameFlaw) {
-        var reader = FieldReader(payload)
-        guard reader.integer() == Self.magicValue else { throw .malformed("no hello") }
-        guard let lowest: UInt16 = reader.integer(), let highest: UInt16 = reader.integer(),
+        var reader = ByteReader(payload.array)
+        guard (try? reader.integer()) == Self.magicValue else { throw .malformed("no hello") }
+        guard let lowest: UInt16 = try? reader.integer(),
+            let highest: UInt16 = try? reader.integer(),
             lowest <= highest,
-            let flags: UInt8 = reader.integer(), flags <= 1,
-            let cluster: UInt128 = reader.integer(), let server: UInt32 = reader.integer(),
-            let store: UInt128 = reader.integer(), let incarnation: UInt64 = reader.integer(),
-            let mark: UInt64 = reader.integer(), let nonce: UInt128 = reader.integer(),
-            let expectedServer: UInt32 = reader.integer(),
-            let expectedStore: UInt128 = reader.integer(),
+            let flags: UInt8 = try? reader.integer(), flags <= 1,
+            let cluster: UInt128 = try? reader.integer(),
+            let server: UInt32 = try? reader.integer(),
+            let store: UInt128 = try? reader.integer(),
+            let incarnation: UInt64 = try? reader.integer(),
+            let mark: UInt64 = try? reader.integer(), let nonce: UInt128 = try? reader.integer(),
+            let expectedServer: UInt32 = try? reader.integer(),
+            let expectedStore: UInt128 = try? reader.integer(),
             let name = reader.text(sizeMax: Self.textSizeMax),
             let release = reader.text(sizeMax: Self.textSizeMax),
             let lineage = Self.lineage(&reader)
@@ -99,14 +102,15 @@ extension Hello {
         identity.address = address
     }
 
-    private static func lineage(_ reader: inout FieldReader) -> [PeerIdentity.Start]? {
+    private static func lineage(_ reader: inout ByteReader) -> [PeerIdentity.Start]? {
         guard !reader.isAtEnd else { return [] }
-        guard let count: UInt8 = reader.integer(), count <= PeerIdentity.lineageMax else {
+        guard let count: UInt8 = try? reader.integer(), count <= PeerIdentity.lineageMax else {
             return nil
         }
         var lineage: [PeerIdentity.Start] = []
         for _ in 0..<count {
-            guard let incarnation: UInt64 = reader.integer(), let mark: UInt64 = reader.integer()
+            guard let incarnation: UInt64 = try? reader.integer(),
+                let mark: UInt64 = try? reader.integer()
             else { return nil }
             lineage.append(PeerIdentity.Start(incarnation: incarnation, mark: mark))
         }

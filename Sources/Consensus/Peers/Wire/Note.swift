@@ -22,8 +22,8 @@ struct Note: Sendable, Equatable {
 
 extension Note {
     init(decoding payload: EntryBytes) throws(FrameFlaw) {
-        var reader = FieldReader(payload)
-        guard let kind: UInt16 = reader.integer() else { throw .malformed("a note") }
+        var reader = ByteReader(payload.array)
+        guard let kind: UInt16 = try? reader.integer() else { throw .malformed("a note") }
         self.init(kind: kind, payload: reader.rest())
     }
 }

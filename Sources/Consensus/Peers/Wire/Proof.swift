@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import CommitLog
 
 /// The codes that prove the knowledge of a key, one for each key of the sender.
@@ -20,10 +21,10 @@ struct Proof: Sendable, Equatable {
 
 extension Proof {
     init(decoding payload: EntryBytes) throws(FrameFlaw) {
-        var reader = FieldReader(payload)
-        guard let count: UInt8 = reader.integer(), count <= Self.codesMax,
+        var reader = ByteReader(payload.array)
+        guard let count: UInt8 = try? reader.integer(), count <= Self.codesMax,
             payload.count == 1 + Int(count) * Self.codeSize
         else { throw .malformed("a proof") }
-        codes = (0..<count).compactMap { _ in reader.block(Self.codeSize) }
+        codes = (0..<count).compactMap { _ in try? reader.fixed(Self.codeSize) }
     }
 }

@@ -4,6 +4,7 @@ internal import AccessCore
 internal import BrokerRuntime
 internal import Faults
 internal import Logging
+internal import Repeats
 
 /// Logs refused requests and batches, with a limit on the rate.
 ///

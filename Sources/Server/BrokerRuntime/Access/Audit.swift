@@ -4,6 +4,7 @@ internal import AccessCore
 internal import Bytes
 internal import Logging
 internal import Records
+internal import Repeats
 internal import Traces
 
 /// The record of what the access rules refuse, and of what administrators do.

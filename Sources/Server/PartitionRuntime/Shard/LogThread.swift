@@ -8,6 +8,7 @@ internal import HostCore
 internal import Meters
 internal import Participation
 internal import Records
+internal import Repeats
 internal import Replication
 internal import Threading
 
@@ -64,7 +65,10 @@ struct LogThread {
     /// `nil` in all shards but the first.
     private var chores: ServerChores?
     private var pace = Pace()
-    private var futureTimes = FutureTimes()
+    /// The topics with a warning about records dated in the future.
+    private let futureTimes = RepeatFilter<String>(pause: .seconds(3600), linesMax: 100)
+    /// Milliseconds that a client's clock may be ahead without a warning.
+    private static let clockTolerance: Int64 = 60_000
     private var nextDiskCheck: Int64 = 0
     /// When the running sync round began.
     private var syncBegan: Moment?
@@ -200,14 +204,11 @@ struct LogThread {
         if log.isHeldBack, let refusal = disk.refusal { log.refuseWaiting(refusal) }
         guard bytes > 0 else { return }
         pace.note(bytes: bytes, at: node.now.milliseconds)
-        if log.latestTime.milliseconds(since: node.now.wall) > FutureTimes.tolerance {
-            reportFuture(log)
+        if log.latestTime.milliseconds(since: node.now.wall) > Self.clockTolerance,
+            futureTimes.repeats(of: log.partition.topic) != nil
+        {
+            disk.observe(.datedInFuture(log.partition, latest: log.latestTime))
         }
-    }
-
-    private mutating func reportFuture(_ log: PartitionReplica) {
-        guard futureTimes.shouldName(log.partition.topic, at: node.now.milliseconds) else { return }
-        disk.observe(.datedInFuture(log.partition, latest: log.latestTime))
     }
 
     /// Once a second, looks after the disk and the files on it, and the members of groups.

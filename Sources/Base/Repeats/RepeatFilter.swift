@@ -40,4 +40,9 @@ package final class RepeatFilter<Event: Hashable & Sendable>: Sendable {
             return known?.repeats ?? 0
         }
     }
+
+    /// Forgets events, so that their next repeat gets a line.
+    package func forget(where isOver: (Event) -> Bool) {
+        entries.withLock { entries in entries = entries.filter { !isOver($0.key) } }
+    }
 }
