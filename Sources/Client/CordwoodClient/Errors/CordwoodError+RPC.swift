@@ -3,6 +3,7 @@
 internal import Faults
 internal import GRPCCore
 internal import GRPCProtobuf
+internal import GoAway
 internal import LogAPI
 internal import Records
 
@@ -94,13 +95,8 @@ extension CordwoodError {
                 || message.hasPrefix("the server takes no calls yet"))
     }
 
-    /// Whether the connection was closing when the request came, in the transport's words.
-    ///
-    /// A server that refuses a stream has not processed it (RFC 9113 §8.7).
-    var isFromClosing: Bool {
-        ["no subchannel available", "subchannel isn't ready", "refused stream"]
-            .contains { transportText.contains($0) }
-    }
+    /// Whether the connection was closing when the request came.
+    var isFromClosing: Bool { RPCError(code: .unavailable, message: transportText).isUnprocessed }
 
     /// Whether the connection was lost under the call; a server that is down causes other errors.
     var isFromLostStream: Bool { transportText.contains("Stream unexpectedly closed") }

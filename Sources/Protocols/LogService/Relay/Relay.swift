@@ -5,6 +5,7 @@ internal import BrokerRuntime
 internal import Faults
 internal import GRPCCore
 internal import GRPCProtobuf
+internal import GoAway
 internal import LogAPI
 internal import SwiftProtobuf
 
@@ -16,12 +17,14 @@ internal import SwiftProtobuf
 ///
 /// The leader never passes a marked call on: if it leads no more, it refuses the call, and the client
 /// tries again. A call that has reached another server is not repeated here, because that could store
-/// its records twice.
+/// its records twice; one that a closing connection has refused is.
 ///
 /// The call takes its caller along, and the leader asks the access rules about that caller again.
 struct Relay: Sendable {
     /// The interval in which a call checks that its server can still be reached.
     private static let watchInterval = Duration.milliseconds(500)
+    /// The most connections that one call tries.
+    private static let attemptsMax = 3
 
     private let broker: GuardedBroker
     private let drain: ServiceDrain
@@ -84,21 +87,37 @@ struct Relay: Sendable {
         _ request: Request, _ call: PassedCall, from server: ServerDescription,
         _ take: @escaping @Sendable (Response) async throws -> Void
     ) async throws {
-        try await exchange(call, with: server, send: { try await $0.write(request) }, take)
+        try await forward(call, to: server) { client, metadata in
+            try await client.serverStreaming(
+                request: ClientRequest(message: request, metadata: metadata),
+                descriptor: call.method, serializer: ProtobufSerializer<Request>(),
+                deserializer: ProtobufDeserializer<Response>(), options: call.options
+            ) { response in
+                for try await message in response.messages { try await take(message) }
+            }
+        }
     }
 
     /// Sends requests to another server, and takes the messages of its answer one by one.
+    ///
+    /// `send` runs at most once, when the server has accepted the stream.
     func exchange<Request: Message, Response: Message>(
         _ call: PassedCall, with server: ServerDescription,
         send: @escaping @Sendable (RPCWriter<Request>) async throws -> Void,
         _ take: @escaping @Sendable (Response) async throws -> Void
     ) async throws {
         try await forward(call, to: server) { client, metadata in
+            let acceptance = Mailbox<Void>()
+            let request = StreamingClientRequest<Request>(metadata: metadata) { writer in
+                if await acceptance.next() != nil { try await send(writer) }
+            }
             try await client.bidirectionalStreaming(
-                request: StreamingClientRequest(metadata: metadata, producer: send),
-                descriptor: call.method, serializer: ProtobufSerializer<Request>(),
+                request: request, descriptor: call.method,
+                serializer: ProtobufSerializer<Request>(),
                 deserializer: ProtobufDeserializer<Response>(), options: call.options
             ) { response in
+                _ = try response.accepted.get()
+                acceptance.send(())
                 for try await message in response.messages { try await take(message) }
             }
         }
@@ -126,6 +145,23 @@ struct Relay: Sendable {
         of server: ServerDescription,
         _ body: @escaping @Sendable (ServerConnections.Client) async throws -> Value
     ) async throws -> Value {
+        for _ in 0..<Self.attemptsMax {
+            do {
+                return try await attempt(at: server, body)
+            } catch let lost as Lost {
+                guard lost.isUnprocessed else { break }
+            }
+        }
+        throw drain.hasBegun
+            ? .draining
+            : Fault(.unreachable, "\(server.name) at \(server.grpcAddress) is not responding")
+    }
+
+    /// Makes a call on one connection; throws ``Lost`` if that fails.
+    private func attempt<Value: Sendable>(
+        at server: ServerDescription,
+        _ body: @escaping @Sendable (ServerConnections.Client) async throws -> Value
+    ) async throws -> Value {
         let connection = try connections.take(
             server.grpcAddress, of: server.number, among: broker.servers.map(\.grpcAddress))
         var isLost = false
@@ -149,9 +185,7 @@ struct Relay: Sendable {
             throw CancellationError()
         } catch  where error is RPCError || error is RuntimeError || error is Lost {
             isLost = true
-            throw drain.hasBegun
-                ? .draining
-                : Fault(.unreachable, "\(server.name) at \(server.grpcAddress) is not responding")
+            throw Lost(isUnprocessed: (error as? RPCError)?.isUnprocessed == true)
         }
     }
 
@@ -165,8 +199,10 @@ struct Relay: Sendable {
         } while broker.servers.contains { $0.number == server.number && $0.isConnected }
     }
 
-    /// The server of a call can no longer be reached.
-    private struct Lost: Error {}
+    /// The connection of a call has failed.
+    private struct Lost: Error {
+        var isUnprocessed = false
+    }
 }
 
 extension RPCError {

@@ -44,14 +44,14 @@ final class ServerConnections: Sendable {
     }
 
     private struct State {
-        var connections: [(connection: Connection, callCount: Int)] = []
+        var connections: [(connection: Connection, callCount: Int, isLost: Bool)] = []
         var isClosed = false
 
         /// Counts a call on a connection that has room for it.
         mutating func take(_ address: String, isEncrypted: Bool) -> Connection? {
             let place = connections.firstIndex {
                 $0.connection.address == address && $0.connection.isEncrypted == isEncrypted
-                    && $0.callCount < callsMax
+                    && $0.callCount < callsMax && !$0.isLost
             }
             guard let place else { return nil }
             connections[place].callCount += 1
@@ -86,12 +86,12 @@ final class ServerConnections: Sendable {
         let new = try Connection(to: address, tls: tls)
         let replaced = state.withLock { state -> [Connection]? in
             guard !state.isClosed else { return nil }
-            let isIdle = { (connection: Connection, callCount: Int) in
+            let isIdle = { (connection: Connection, callCount: Int, _: Bool) in
                 callCount == 0 && !addresses.contains(connection.address)
             }
             defer {
                 state.connections.removeAll(where: isIdle)
-                state.connections.append((new, 1))
+                state.connections.append((new, 1, false))
             }
             return state.connections.filter(isIdle).map(\.connection)
         }
@@ -112,15 +112,17 @@ final class ServerConnections: Sendable {
             guard let place = state.connections.firstIndex(where: { $0.connection === connection })
             else { return false }
             state.connections[place].callCount -= 1
-            let isSpare =
-                state.connections[place].callCount == 0
-                && state.connections.contains {
-                    $0.connection !== connection && $0.connection.address == connection.address
-                }
-            if isLost || isSpare { state.connections.remove(at: place) }
-            return isLost || isSpare
+            if isLost { state.connections[place].isLost = true }
+            // A shutdown would fail the calls that have the connection, but no stream yet.
+            guard state.connections[place].callCount == 0 else { return false }
+            let isSpare = state.connections.contains {
+                $0.connection !== connection && $0.connection.address == connection.address
+                    && !$0.isLost
+            }
+            guard isSpare || state.connections[place].isLost else { return false }
+            state.connections.remove(at: place)
+            return true
         }
-        // Other calls on the connection go on.
         if isUseless { connection.client.beginGracefulShutdown() }
     }
 
@@ -131,7 +133,7 @@ final class ServerConnections: Sendable {
             defer { state.connections = [] }
             return state.connections
         }
-        for (connection, _) in connections { connection.client.beginGracefulShutdown() }
+        for (connection, _, _) in connections { connection.client.beginGracefulShutdown() }
     }
 
     // MARK: - Transport

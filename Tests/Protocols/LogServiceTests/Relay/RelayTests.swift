@@ -225,4 +225,19 @@ struct RelayTests {
             #expect(connections.count == 0)
         }
     }
+
+    @Test("a lost connection takes no new call, and stays open for the calls that have it")
+    func lostConnection() async throws {
+        try await withPort(of: [FakeLeader()]) { port in
+            let connections = ServerConnections()
+            defer { connections.close() }
+            let address = "127.0.0.1:\(port)"
+            let take = { try connections.take(address, of: 2, among: [address]) }
+            let (first, second) = (try take(), try take())
+            connections.giveBack(first, isLost: true)
+            #expect(try take() !== second && connections.count == 2)
+            connections.giveBack(second, isLost: false)
+            #expect(connections.count == 1)
+        }
+    }
 }
