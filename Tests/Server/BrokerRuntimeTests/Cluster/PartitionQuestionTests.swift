@@ -79,9 +79,7 @@ struct PartitionQuestionTests {
             // Each partition is on one server, so every server lacks three of them.
             let topic = try await create("logs", 4, on: cluster.broker(1))
             for number in 0..<4 {
-                let leader = try await cluster.leader(of: "logs", number)
-                _ = try await cluster.broker(leader).partition("logs", number).append(
-                    BrokerFixture.batch(0..<(10 * (number + 1))))
+                try await cluster.append(batch: 0..<(10 * (number + 1)), to: "logs", number)
             }
             try await body(cluster, topic)
         } catch {

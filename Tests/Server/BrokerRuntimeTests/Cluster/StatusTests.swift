@@ -50,9 +50,11 @@ struct StatusTests {
             try await problems(.diskFull, on: leader, of: cluster).map(\.servers) == [[full]]
         }
         // The full disk does not take this record, nor the next leader's first entry behind it.
-        _ = try await cluster.broker(leader).partition("logs", 0)
-            .append(BrokerFixture.batch(0..<1, size: 100_000))
-        await (try cluster.broker(leader)).handOver(within: .seconds(10))
+        let appender = try await cluster.atLeader(of: "logs") { partition in
+            _ = try await partition.append(BrokerFixture.batch(0..<1, size: 100_000))
+            return try cluster.server(of: partition)
+        }
+        await (try cluster.broker(appender)).handOver(within: .seconds(10))
         try await eventually("the replicas without room are named") {
             let found = try await problems(.behind, on: leader, of: cluster)
             return found.contains {
