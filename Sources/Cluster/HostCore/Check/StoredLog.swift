@@ -40,7 +40,7 @@ package struct StoredLog: Sendable {
         guard names?.isEmpty ?? true else {
             var report = try LogVerifier.verify(
                 directory: path, group: group, on: files, vouched: vouched, purge: purge,
-                pinned: pinned, progress: progress)
+                pinned: pinned, isMended: hasTwoOtherVoters, progress: progress)
             guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
             report.mayHaveOlderStores = false
             report.damages.append(

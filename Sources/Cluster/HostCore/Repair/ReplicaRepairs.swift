@@ -107,7 +107,7 @@ package final class ReplicaRepairs {
         case .unrepairable(let index):
             condemn(
                 replica.group,
-                because: "entry \(index) is damaged, and the other replicas have compacted it")
+                because: "entry \(index) is damaged, and another replica's copy does not fit")
         case .observed(.lostEntries) where replica.raft.hasLostEntries:
             cases[replica.group, default: Case()].isRebuilding = true
             // The journal is the mark of lost pinned entries, and `debug repair` can make up for them.

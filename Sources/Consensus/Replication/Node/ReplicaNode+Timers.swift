@@ -72,7 +72,8 @@ extension ReplicaNode {
     /// Begins new segments, removes old ones, and retries syncs that lacked disk space.
     private func keepHouse() {
         for replica in sortedReplicas {
-            replica.log.ageProducers(at: now.milliseconds)
+            replica.log.ageProducers(
+                at: now.milliseconds, recordedHorizon: recordedHorizon(of: replica))
             do throws(LogError) {
                 try replica.log.rollIfOld(now: now.wall)
             } catch {

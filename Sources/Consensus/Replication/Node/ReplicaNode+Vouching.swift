@@ -72,6 +72,14 @@ extension ReplicaNode {
             && commons.journal.with { $0.syncedCount >= $0.count }
     }
 
+    /// The offset up to which the journal durably says that a replica has cleaned.
+    func recordedHorizon(of replica: Replica) -> Offset {
+        let purge =
+            settings.vouchMilliseconds == nil ? replica.log.purgeExtent : replica.vouchedPurge
+        let isRecorded = purge.isCleaned && hasRecorded(horizon: purge.horizon, of: replica)
+        return isRecorded ? purge.horizon : .zero
+    }
+
     /// Notes that a log may be durable beyond the extent in the journal.
     func noteProgress(of replica: Replica) {
         guard !replica.isAhead else { return }

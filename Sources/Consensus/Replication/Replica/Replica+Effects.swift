@@ -216,7 +216,8 @@ extension Replica {
             // The core requests the missing entries again.
             switch error {
             case .diskFull: outputs.append(.event(.diskFull(error)))
-            case .readOnly, .unusable: break
+            case .unusable: outputs.append(.event(.unrepairable(last.next)))
+            case .readOnly: break
             default:
                 fail(error, into: &outputs)
                 followUps.insert(.storageFailed, at: 0)

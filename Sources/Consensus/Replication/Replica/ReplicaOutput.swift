@@ -40,7 +40,7 @@ public enum ReplicaEvent: Sendable {
     case housekeepingFailed(LogError)
     /// An entry that another replica needs cannot be read.
     case unreadable(LogIndex)
-    /// Another replica's copy cannot replace a damaged entry, since one of the two logs is compacted.
+    /// Another replica's copy does not fit a damaged entry, as after compaction; only a rebuild helps.
     case unrepairable(LogIndex)
     /// Damaged entries were rewritten from another replica's copies.
     case repaired

@@ -43,6 +43,7 @@ final class Machine {
     var slowness: Int64 = 1
     /// The number of log shards at the last start.
     var shardCount: Int?
+    var powerCutCount = 0
     var isDiskFull = false
     /// Whether a write or a sync may have failed since the last restart by an operator.
     var isDiskFailing = false

@@ -189,8 +189,10 @@ final class World {
         let directory = isDamaged ? DamagedStore(found).successor : found
         let store = directory.storeID
         var isOver = false
-        let finish: Completion<[UInt8]> = { [self] result in
-            guard !isOver, machine.store == found.storeID, machine.process == nil, machine.isWanted
+        // A power failure ends the request, and may take the files of a new store along.
+        let finish: Completion<[UInt8]> = { [self, cuts = machine.powerCutCount] result in
+            guard !isOver, machine.store == found.storeID, machine.process == nil, machine.isWanted,
+                machine.powerCutCount == cuts
             else {
                 return
             }
@@ -251,6 +253,7 @@ final class World {
         case .kill: machine.disk.crashKeepingCache()
         case .powerCut:
             machine.disk.crash()
+            machine.powerCutCount += 1
             records.notePowerCut(of: machine.index)
         }
         timeline.after(pause) { [self] in start(machine) }

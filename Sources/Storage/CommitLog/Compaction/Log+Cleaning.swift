@@ -49,9 +49,10 @@ extension Log {
 
     /// The extent for the owner to record.
     package var purgeExtent: PurgeExtent {
+        // The log start does not count: the segments before it may come back uncleaned after a crash.
         PurgeExtent(
             horizon: horizon,
-            isCleaned: horizon > .zero && (cleanOffset >= horizon || cleaning.isOutdated))
+            isCleaned: horizon > .zero && (cleaning.cleanOffset >= horizon || cleaning.isOutdated))
     }
 
     /// Whether a store may be an older copy with deleted values: the list of the right ones is lost.
@@ -61,8 +62,10 @@ extension Log {
     package func resumeCleaning(from recorded: PurgeExtent) throws(LogError) {
         noteCleaning(horizon: recorded.horizon, highest: .zero)
         cleaning.isOutdated = recorded.exceeds(max(cleanOffset, logStartOffset), end: nextOffset)
-        guard cleaning.isOutdated else { return }
-        // An older store may have aborted records that the snapshot of the producers has forgotten.
+        let isUnlisted = cleaning.cleanOffset == .zero && closed.contains(where: \.isCleaned)
+        guard cleaning.isOutdated || isUnlisted else { return }
+        // An older store may have aborted records that the snapshot of the producers has forgotten,
+        // or that a rebuilt replica has never had.
         transactions = try ProducerRecovery(
             directory: directory, group: group, fileSystem: fileSystem, segments: segments,
             nextIndex: nextIndex, checkpoint: nil, termHistory: termHistory,

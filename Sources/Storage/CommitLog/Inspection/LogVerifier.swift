@@ -56,14 +56,18 @@ public enum LogVerifier {
 
     /// Verifies a log whose group hash is known, so that all its files may be missing.
     ///
-    /// - Parameter pinned: An uncommitted entry that is known to be durable.
+    /// - Parameters:
+    ///   - pinned: An uncommitted entry that is known to be durable.
+    ///   - isMended: Whether the log has other replicas.
     package static func verify(
         directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent,
-        purge: PurgeExtent = .none, pinned: LogIndex = .zero,
+        purge: PurgeExtent = .none, pinned: LogIndex = .zero, isMended: Bool = false,
         progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> Report {
+        var settings = LogSettings()
+        settings.isMended = isMended
         var recovery = try LogRecovery(
-            directory: directory, group: group, fileSystem: fileSystem, settings: LogSettings(),
+            directory: directory, group: group, fileSystem: fileSystem, settings: settings,
             vouched: vouched, now: .none, seed: 0)
         let verdict = try recovery.inspect()
         var report = Report(directory: directory)

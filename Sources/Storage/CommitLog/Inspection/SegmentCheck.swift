@@ -22,6 +22,7 @@ package struct SegmentCheck: Sendable {
     /// The entry and the offset after the segment.
     let endIndex: LogIndex
     let endOffset: Offset
+    let termHistory: TermHistory
     /// The log's counts of truncations and rewrites; after another one the result is void.
     let version: UInt64
 
@@ -54,7 +55,11 @@ package struct SegmentCheck: Sendable {
             if case .frame(let frame) = try scanner.next() {
                 // Only a repair by hand writes gaps, into a log that no replica can copy.
                 guard frame.kind != .gap else { return ([], nil) }
-                guard frame.firstIndex == index else { throw error(.inputOutput) }
+                // An older copy of the file may have entries that a leader has replaced.
+                let term = frame.kind.isEntry ? termHistory.term(at: frame.index) : nil
+                guard frame.firstIndex == index, term ?? frame.term == frame.term else {
+                    throw error(.inputOutput)
+                }
                 (index, offset) = (frame.nextIndex, frame.endOffset)
                 continue
             }

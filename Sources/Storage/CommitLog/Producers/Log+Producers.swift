@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Disk
-internal import Records
+package import Records
 
 extension Log {
     /// Lets time pass for idempotent producers, which are forgotten when idle for too long.
@@ -12,14 +12,19 @@ extension Log {
     ///
     /// - Parameter milliseconds: The time of a clock that never jumps.
     public func ageProducers(at milliseconds: Int64) {
+        ageProducers(at: milliseconds, recordedHorizon: horizon)
+    }
+
+    /// Lets time pass, and forgets cleaned transactions up to the horizon that the owner durably has.
+    package func ageProducers(at milliseconds: Int64, recordedHorizon: Offset) {
         if let lastAgeing, milliseconds > lastAgeing {
             producerTime = Timestamp(rawValue: producerTime.rawValue &+ (milliseconds - lastAgeing))
         }
         lastAgeing = milliseconds
         guard !transactions.isEmpty else { return }
         // Records before a log start that is not durable may come back.
-        // So may cleaned ones, with an older store; the horizon reveals that.
-        let cleaned = min(cleaning.cleanOffset, horizon)
+        // So may cleaned ones, with an older store; the owner's record reveals that.
+        let cleaned = min(cleaning.cleanOffset, recordedHorizon)
         transactions.forget(before: max(cleaned, min(startOffset, durableLogStart)))
     }
 

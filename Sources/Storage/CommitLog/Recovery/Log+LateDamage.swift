@@ -56,7 +56,8 @@ extension Log {
         let next = number + 1 < segments.count ? segments[number + 1].header : nil
         return SegmentCheck(
             segment: segments[number], endIndex: next?.baseIndex ?? nextIndex,
-            endOffset: next?.baseOffset ?? nextOffset, version: truncationCount + rewriteCount)
+            endOffset: next?.baseOffset ?? nextOffset, termHistory: termHistory,
+            version: truncationCount + rewriteCount)
     }
 
     /// Takes the result of a check, and rewrites what needs no other replica.

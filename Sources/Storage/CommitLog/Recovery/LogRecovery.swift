@@ -97,11 +97,7 @@ struct LogRecovery {
         if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
         checkpoint = checkpoint.map(survey.movedPastCleaned)
         try chooseStart()
-        try checkChain()
-        try onDiskScan()
-        let verdict = RecoveryVerdict(
-            runs: runs, nextIndex: expectedIndex, nextOffset: expectedOffset,
-            durableIndex: durable.index, durableOffset: durable.end)
+        let verdict = try examineStores()
         let regions = report.damages.isEmpty ? regions(of: verdict) : nil
         note(verdict.gaps)
         report.nextOffset = verdict.nextOffset
@@ -121,13 +117,29 @@ struct LogRecovery {
         } else if let checkpoint {
             expectedOffset = checkpoint.logStartOffset
         }
+        let verdict = try examineStores()
+        note(verdict.gaps)
+        report.nextOffset = verdict.nextOffset
+        return verdict
+    }
+
+    /// Checks the stores before the start of the scan, and scans the others.
+    private mutating func examineStores() throws(LogError) -> RecoveryVerdict {
         try checkChain()
         try onDiskScan()
         let verdict = RecoveryVerdict(
             runs: runs, nextIndex: expectedIndex, nextOffset: expectedOffset,
             durableIndex: durable.index, durableOffset: durable.end)
-        note(verdict.gaps)
-        report.nextOffset = verdict.nextOffset
+        // Only a log with other replicas is truncated.
+        guard settings.isMended, report.damages.isEmpty else { return verdict }
+        let outdated = try onDisk { [self] () throws(FileError) in
+            try survey.outdatedStore(
+                from: recordedStart.flatMap(survey.firstStore) ?? 0, by: checkpoint,
+                hasGaps: !verdict.gaps.isEmpty)
+        }
+        if let outdated {
+            damage(.zero ..< .zero, outdated, 0, "the file does not match the log's other files")
+        }
         return verdict
     }
 
@@ -559,6 +571,12 @@ extension LogRecovery {
             throw .damaged(damage)
         }
         let active = try activeSegment(last, end: lastEnd, verdict, isDamaged: isDamaged)
+        if let damage = report.damages.first,
+            active.baseOffset > verdict.nextOffset || active.header.baseIndex > verdict.nextIndex
+        {
+            // The only stores that are left begin after the lost end of the log.
+            throw .damaged(damage)
+        }
         let durable = durable
         return Result(
             closed: closed, active: active, nextIndex: verdict.nextIndex,

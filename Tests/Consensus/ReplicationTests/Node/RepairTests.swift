@@ -172,8 +172,10 @@ struct RepairTests {
         #expect(replica.needsRebuild && replica.log.highWatermark <= Offset(4))
     }
 
-    @Test("a closed segment that has lost only entries without records is not sound")
-    func cutClosedSegment() throws {
+    @Test(
+        "a closed segment that has lost only entries without records is not sound",
+        arguments: [0, 10])
+    func cutClosedSegment(rest: Int) throws {
         let (harness, first) = try makeGroup()
         let size = try #require(harness.replica(first)?.log.size)
         harness.perform(.transfer(to: harness.ids[(first + 1) % 3]), at: first)
@@ -183,8 +185,12 @@ struct RepairTests {
         harness.run(ticks: 30)
         #expect(try check(first, of: harness) == .sound)
         harness.crash(first)
-        harness.disks[first].truncate(Self.store, to: Int(size))
+        harness.disks[first].truncate(Self.store, to: Int(size) + rest)
         try harness.start(first)
+        guard rest > 0 else {
+            #expect(harness.replica(first)?.log.recovery.damages.map(\.path) == [Self.store])
+            return
+        }
         let cut = FileError(.read, Self.store, code: 0, reason: .inputOutput)
         #expect(try check(first, of: harness) == .beyondRepair(cut))
         let scrubbed = try harness.replica(first)?.log.snapshot.scrub(from: nil, bytesMax: .max)

@@ -88,6 +88,21 @@ struct StoreVersionTests {
         #expect(harness.log.recovery.damages.isEmpty && harness.log.cleanOffset == .zero)
     }
 
+    @Test("are not suspected when a crash undoes a deletion of uncleaned records")
+    func undoneDeletion() throws {
+        try harness.append(["third=1"])
+        try harness.seal()
+        let end = harness.log.nextOffset
+        try harness.log.deleteRecords(before: end)
+        harness.log.noteCleaning(horizon: harness.log.cleanOffset, highest: .zero)
+        let recorded = harness.log.purgeExtent
+        try #require(recorded.horizon == end)
+        harness.disk.crashKeepingCache()
+        try harness.reopen()
+        try harness.log.resumeCleaning(from: recorded)
+        #expect(harness.log.startOffset == .zero && !harness.log.mayHaveOlderStores)
+    }
+
     @Test("of the file cleaned in version 1 are read")
     func versionOne() throws {
         let bytes = try GoldenFiles("../Golden/Files/compaction").bytes("cleaned-1")

@@ -47,6 +47,22 @@ struct RecordedStartTests {
         }
     }
 
+    @Test("lies in a lost store, which only an empty one follows")
+    func onlyEmptyStore() throws {
+        try deleteRecords(before: 10)
+        try harness.log.close()
+        let older = harness.disk.copy(seed: 1)
+        try harness.reopen()
+        try harness.fill(1)
+        try harness.log.roll(now: harness.now)
+        try harness.log.sync()
+        harness.disk.restore(checkpoint, from: older)
+        harness.disk.erase(LogHarness.store(9))
+        harness.disk.mutate(LogHarness.store(15)) { $0.removeSubrange(StoreHeader.size...) }
+        let error = #expect(throws: LogError.self) { try harness.reopen() }
+        #expect(error?.description.contains("the first segments are missing") == true)
+    }
+
     @Test("is 0 in a new copy that the journal does not describe yet")
     func newCopy() throws {
         harness.settings.isMended = true

@@ -137,10 +137,16 @@ struct RewriteTests {
         #expect(try Array(third.entries().prefix(31)) == entries)
         third.log.commit(upTo: third.log.lastIndex)
         #expect(try third.numbers() == Array(0..<35))
+        // The entries have moved, so a scan from the old checkpoint's position would miss some.
+        let early = third.disk.copy(seed: 1)
+        early.crash()
+        #expect(try ReplicaHarness(disk: early).log.isReadOnly)
+        try third.log.sync()
         third.disk.crash()
-        let last = try third.reopened()
+        let last = try third.reopened(committedHint: third.log.lastIndex)
         #expect(last.log.recovery.damages.isEmpty)
         #expect(try Array(last.entries().prefix(31)) == entries)
+        #expect(try last.numbers() == Array(0..<35))
     }
 
     @Test("that another entry cannot be are not taken for it")

@@ -115,7 +115,7 @@ struct TransactionCompactionTests {
     @Test(
         "stay aborted if their store is an older copy, and the file cleaned is lost",
         arguments: [false, true])
-    func olderStore(hasHorizon: Bool) throws {
+    func olderStore(isRecorded: Bool) throws {
         log.put("a=aborted", in: first)
         log.end(first, .abort)
         log.put("b=1")
@@ -123,16 +123,35 @@ struct TransactionCompactionTests {
         try harness.seal()
         let image = harness.disk.copy(seed: 1)
         try clean()
-        if hasHorizon { harness.expireTombstones() }
-        log.ageProducers(at: 1)
+        let earlier = log.purgeExtent
+        harness.expireTombstones()
+        let recorded = isRecorded ? log.purgeExtent : earlier
+        log.ageProducers(at: 1, recordedHorizon: recorded.horizon)
         log.put("c=1")
         log.commitAll()
-        let recorded = log.purgeExtent
         try log.close()
         harness.disk.restore(LogHarness.store(0), from: image)
         harness.disk.erase(LogHarness.directory + "/cleaned")
         try harness.reopen()
         try log.resumeCleaning(from: recorded)
         #expect(try log.visible() == ["b=1", "c=1"])
+    }
+
+    @Test("stay aborted in a cleaned store of an earlier copy of the log")
+    func foreignStore() throws {
+        log.put("a=1")
+        log.commitAll()
+        try harness.seal()
+        try clean()
+        log.put("b=aborted", in: first)
+        log.end(first, .abort)
+        log.commitAll()
+        // As in a rebuilt replica, which has received none of the aborted records.
+        log.transactions.forget(before: log.nextOffset)
+        try log.close()
+        harness.disk.erase(LogHarness.directory + "/cleaned")
+        try harness.reopen()
+        try log.resumeCleaning(from: .none)
+        #expect(try log.visible() == ["a=1"])
     }
 }

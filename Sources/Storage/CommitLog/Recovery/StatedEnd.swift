@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Disk
+internal import Records
+
+/// A position in a store at which another file says that a frame ends: the next store's header, or the
+/// checkpoint.
+///
+/// A truncation replaces a store's last entries in place, so an older copy of the file may have other
+/// entries, all with valid checksums. Its frames then end elsewhere.
+struct StatedEnd {
+    var position: UInt64
+    var nextIndex: LogIndex
+    var nextOffset: Offset
+    /// The checkpoint's term; `nil` if the store is closed there.
+    var term: Term?
+
+    /// How a store compares with the statement.
+    enum Finding {
+        /// The frames end there, or damage hides where they end.
+        case possible
+        /// The frames end before the position.
+        case shorter
+        /// A frame crosses the position, another entry ends there, or a closed store goes on.
+        case different
+    }
+
+    /// Reads the frame headers from the store's last index entry up to the position.
+    func compare(
+        with store: LogSurvey.Store, in survey: LogSurvey
+    ) throws(FileError) -> Finding {
+        guard store.fileSize != position else { return .possible }
+        let index = try IndexBuilder.load(
+            header: store.header, of: store.file, end: min(position, store.fileSize),
+            in: survey.directory, on: survey.fileSystem
+        ).index
+        let from = index.count == 0 ? StoreHeader.size : Int(index[index.count - 1].position)
+        let scanner = StoreScanner(
+            store.file, group: survey.group, salt: store.header.salt, from: UInt64(from),
+            end: store.fileSize)
+        var last: FrameHeader?
+        while scanner.position < position {
+            switch try scanner.next(checkingPayloads: false) {
+            case .end: return finding(endingEarlyWith: last)
+            case .flaw: return .possible
+            case .frame(let frame):
+                guard frame.kind != .gap else { return .possible }
+                if frame.kind.isEntry { last = frame }
+            }
+        }
+        if term == nil, case .frame = try scanner.next(checkingPayloads: false) {
+            return .different
+        }
+        let matches = last.map { $0.nextIndex == nextIndex && $0.endOffset == nextOffset } ?? true
+        return matches && scanner.position == position ? .possible : .different
+    }
+
+    private func finding(endingEarlyWith last: FrameHeader?) -> Finding {
+        guard let last else { return .shorter }
+        // Entries that were rewritten since the checkpoint take less room without their marks.
+        if let term { return last.term >= term ? .possible : .shorter }
+        return last.nextIndex > nextIndex || last.endOffset > nextOffset ? .different : .shorter
+    }
+}
+
+extension LogSurvey {
+    /// The first store that may have entries which a truncation has replaced.
+    ///
+    /// - Parameters:
+    ///   - first: The place of the log's first store.
+    ///   - hasGaps: Whether the scan has found entries missing, which explains a store that is too short.
+    func outdatedStore(
+        from first: Int, by checkpoint: Checkpoint?, hasGaps: Bool
+    ) throws(FileError) -> String? {
+        for place in stores.indices.dropFirst(first) where !stores[place].header.isCleaned {
+            let (store, base) = (stores[place], stores[place].header.baseOffset)
+            let next = stores.dropFirst(place + 1).first?.header
+            var ends: [(StatedEnd, isDurable: Bool)] = []
+            if let end = next.flatMap(store.header.end) {
+                let stated = StatedEnd(
+                    position: end.size, nextIndex: end.nextIndex, nextOffset: end.nextOffset)
+                ends.append((stated, base < checkpoint?.segment ?? .zero))
+            }
+            if let checkpoint, checkpoint.segment == base {
+                let stated = StatedEnd(
+                    position: checkpoint.position, nextIndex: checkpoint.nextIndex,
+                    nextOffset: checkpoint.nextOffset, term: checkpoint.term)
+                ends.append((stated, true))
+            }
+            for (end, isDurable) in ends {
+                let finding = try end.compare(with: store, in: self)
+                if finding == .different || finding == .shorter && isDurable && !hasGaps {
+                    return store.path
+                }
+            }
+            // The store reaches into a missing one, which had the entries of the checkpoint.
+            if let checkpoint, next == nil, base < checkpoint.segment, !hasGaps,
+                checkpoint.position > UInt64(StoreHeader.size)
+            {
+                return store.path
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Disk
+import Records
+import SimulatedDisk
+import TestSupport
+import Testing
+
+@testable import CommitLog
+
+@Suite("An older copy of a store, with entries that a truncation has replaced")
+struct ReplacedEntriesTests {
+    /// The other loss.
+    enum Beside: CaseIterable { case nothing, checkpoint, lineage, lastStore }
+
+    private let first = LogHarness.store(0)
+
+    /// A log whose entries from the third on were replaced, and its disk before that.
+    private func make(
+        replacedSizes: [Int], rolls: Bool, rollsAtCut: Bool = false
+    ) throws -> (ReplicaHarness, older: SimulatedFileSystem) {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<1)
+        for size in replacedSizes { try harness.append(100..<101, size: size) }
+        try harness.log.sync()
+        let older = harness.disk.copy(seed: 1)
+        try harness.log.truncate(after: LogIndex(2))
+        if rollsAtCut { try harness.log.roll(now: ReplicaHarness.now) }
+        try harness.lead(2, 1..<2, size: 200)
+        if rolls {
+            try harness.log.roll(now: ReplicaHarness.now)
+            try harness.append(2..<3)
+        }
+        harness.log.commit(upTo: harness.log.lastIndex)
+        try harness.log.close()
+        return (harness, older)
+    }
+
+    private func expectNoticed(_ harness: ReplicaHarness) throws {
+        let report = try LogVerifier.verify(
+            directory: LogHarness.directory, group: LogHarness.group, on: harness.disk,
+            vouched: .none, isMended: true)
+        let log = try harness.reopened(committedHint: harness.log.lastIndex).log
+        #expect(!report.damages.isEmpty && !log.recovery.damages.isEmpty)
+        #expect(log.highWatermark <= Offset(1))
+    }
+
+    @Test(
+        "is noticed if the store was closed since",
+        arguments: [[20, 900], [20, 20, 20, 20, 20, 20], [20, 20]], Beside.allCases)
+    func closed(sizes: [Int], beside: Beside) throws {
+        let (harness, older) = try make(replacedSizes: sizes, rolls: true)
+        harness.disk.restore(first, from: older)
+        switch beside {
+        case .nothing: break
+        case .checkpoint: harness.disk.erase(LogHarness.directory + "/checkpoint")
+        case .lineage: harness.disk.erase(LogHarness.directory + "/lineage")
+        case .lastStore: harness.disk.erase(LogHarness.store(2))
+        }
+        try expectNoticed(harness)
+    }
+
+    @Test("is noticed if the store is active", arguments: [[20, 900], [20, 20]])
+    func active(sizes: [Int]) throws {
+        let (harness, older) = try make(replacedSizes: sizes, rolls: false)
+        harness.disk.restore(first, from: older)
+        try expectNoticed(harness)
+    }
+
+    @Test("does not displace the store that began at the truncation")
+    func closedAtCut() throws {
+        let (harness, older) = try make(
+            replacedSizes: [20, 20, 20], rolls: false, rollsAtCut: true)
+        harness.disk.restore(first, from: older)
+        harness.disk.erase(LogHarness.directory + "/checkpoint")
+        try expectNoticed(harness)
+    }
+
+    @Test("is beyond repair in place if it appears while the log is open")
+    func open() throws {
+        let (closed, older) = try make(replacedSizes: [20], rolls: false)
+        let log = try closed.reopened(committedHint: closed.log.lastIndex).log
+        let bytes = try #require(older.contents(first))
+        closed.disk.mutate(first) {
+            $0 = Array((bytes + $0.dropFirst(bytes.count)).prefix($0.count))
+        }
+        let finding = try log.apply(#require(log.check(ofStore: first)).run())
+        #expect(finding == .beyondRepair(FileError(.read, first, code: 0, reason: .inputOutput)))
+    }
+
+    @Test("is not suspected in a sound log", arguments: [false, true])
+    func sound(rolls: Bool) throws {
+        let (harness, _) = try make(replacedSizes: [20, 900], rolls: rolls)
+        // Spare room, whose removal has not reached the disk.
+        harness.disk.mutate(first) { $0 += [UInt8](repeating: 0, count: 300) }
+        let reopened = try harness.reopened(committedHint: harness.log.lastIndex)
+        #expect(try reopened.numbers() == (rolls ? [0, 1, 2] : [0, 1]))
+    }
+}
