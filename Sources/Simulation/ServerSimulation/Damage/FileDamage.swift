@@ -134,9 +134,10 @@ struct FileDamage {
         if harms.contains(where: \.rollsBackVotes) { world.replicas.noteRollback(of: process) }
         (machine.damage, machine.wasDamaged) = (damage, true)
         var random = random.fork()
-        let apply = {
+        let apply = { [damage] in
             guard !world.isRebuilding(beside: machine) else { return }
-            // Another act may have found the server sound meanwhile, and damaged the next one.
+            // Another act may have found the server sound meanwhile, and damaged it or the next one.
+            if damage.mayBeRefused { machine.damage?.mayBeRefused = true }
             for harm in harms where machine.isDamaged {
                 let path = harm.apply(to: machine.disk, image: image?.disk, &random)
                 process.trace("\(harm) \(moment): \(path ?? "no such file")")
