@@ -18,6 +18,8 @@ package struct StoredLog: Sendable {
     var pinned = LogIndex.zero
     /// Whether a start rebuilds the log if it may have older stores.
     var hasTwoOtherVoters = false
+    /// Whether other servers have replicas of the log.
+    var hasCopies = false
     /// Whether the folder must exist, and whether it must have files.
     var (needsFolder, needsFiles) = (false, false)
 
@@ -40,7 +42,7 @@ package struct StoredLog: Sendable {
         guard names?.isEmpty ?? true else {
             var report = try LogVerifier.verify(
                 directory: path, group: group, on: files, vouched: vouched, purge: purge,
-                pinned: pinned, isMended: hasTwoOtherVoters, progress: progress)
+                pinned: pinned, isMended: hasCopies, progress: progress)
             guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
             report.mayHaveOlderStores = false
             report.damages.append(
@@ -114,8 +116,9 @@ extension StoreCheck {
             return log
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]
+        logs[0].hasCopies = membership?.server ?? 0 > ClusterState.founder
         // A start creates the folder.
-        logs[0].needsFiles = logs[0].needsFolder && membership?.server ?? 0 > ClusterState.founder
+        logs[0].needsFiles = logs[0].needsFolder && logs[0].hasCopies
         logs[0].needsFolder = logs[0].needsFolder && isJournalLost
         if names.contains(DataDirectory.groupsName) || !isMember && known[.consumerGroups] != nil {
             logs.append(log(DataDirectory.groupsName, .consumerGroups, GroupID.consumerGroups.high))
@@ -127,7 +130,8 @@ extension StoreCheck {
             var log = log(
                 "partitions/" + folder.name, folder.group,
                 folder.topic.groupHash(partition: folder.partition), assignment: folder.assignment)
-            log.needsFiles = log.needsFolder && assigned[folder]?.hasCopies == true
+            log.hasCopies = assigned[folder]?.hasCopies == true
+            log.needsFiles = log.needsFolder && log.hasCopies
             log.hasTwoOtherVoters = assigned[folder]?.otherVoterCount ?? 0 >= 2
             if log.needsFolder || present.contains(folder) { logs.append(log) }
         }

@@ -54,6 +54,8 @@ extension Log {
         if transactions.truncate(after: index) { changesProducers = true }
         noteDamages()
         noteTruncation()
+        // By this checkpoint a start tells the store from a copy with the removed entries.
+        checkpointIsDue = true
         do throws(LogError) {
             if termHistory.truncate(after: index) { termHistory = try recoverTermHistory() }
             if changesProducers { try recoverProducers(withTransactions: false) }

@@ -94,7 +94,6 @@ struct LogRecovery {
             return try makeNew()
         }
         report.checkpointWasLost = checkpoint == nil
-        if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
         checkpoint = checkpoint.map(survey.movedPastCleaned)
         try chooseStart()
         let verdict = try examineStores()
@@ -149,6 +148,7 @@ struct LogRecovery {
             checkpoint = survey.moved(found, toStart: vouched.start)
         }
         try survey.rejectOlderStores(from: recordedStart ?? .zero)
+        if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
         report.strayNames = survey.strayNames
         report.damages = survey.damages
     }
@@ -571,12 +571,6 @@ extension LogRecovery {
             throw .damaged(damage)
         }
         let active = try activeSegment(last, end: lastEnd, verdict, isDamaged: isDamaged)
-        if let damage = report.damages.first,
-            active.baseOffset > verdict.nextOffset || active.header.baseIndex > verdict.nextIndex
-        {
-            // The only stores that are left begin after the lost end of the log.
-            throw .damaged(damage)
-        }
         let durable = durable
         return Result(
             closed: closed, active: active, nextIndex: verdict.nextIndex,
@@ -681,8 +675,15 @@ extension LogRecovery {
         _ last: Int, end: UInt64, _ verdict: RecoveryVerdict, isDamaged: Bool
     ) throws(LogError) -> ActiveSegment {
         if found.indices.contains(last) {
+            let header = found[last].store.header
+            if let damage = report.damages.first,
+                header.baseOffset > verdict.nextOffset || header.baseIndex > verdict.nextIndex
+            {
+                // The only stores that are left begin after the lost end of the log.
+                throw .damaged(damage)
+            }
             return ActiveSegment(
-                store: found[last].store.file, header: found[last].store.header, size: end,
+                store: found[last].store.file, header: header, size: end,
                 builder: found[last].builder)
         }
         let segment = try makeSegment(at: verdict.nextIndex, verdict.nextOffset)

@@ -59,6 +59,8 @@ struct StatedEnd {
         guard let last else { return .shorter }
         // Entries that were rewritten since the checkpoint take less room without their marks.
         if let term { return last.term >= term ? .possible : .shorter }
+        // A crash may keep a repair in place from stating the store's new size.
+        if last.nextIndex == nextIndex, last.endOffset == nextOffset { return .possible }
         return last.nextIndex > nextIndex || last.endOffset > nextOffset ? .different : .shorter
     }
 }

@@ -32,7 +32,8 @@ struct ReplacedEntriesTests {
             try harness.append(2..<3)
         }
         harness.log.commit(upTo: harness.log.lastIndex)
-        try harness.log.close()
+        try harness.log.sync()
+        harness.disk.crashKeepingCache()
         return (harness, older)
     }
 
@@ -86,6 +87,21 @@ struct ReplacedEntriesTests {
         }
         let finding = try log.apply(#require(log.check(ofStore: first)).run())
         #expect(finding == .beyondRepair(FileError(.read, first, code: 0, reason: .inputOutput)))
+    }
+
+    @Test("is not suspected in a store that a repair has left shorter than stated")
+    func shortened() throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<2)
+        try harness.log.sync()
+        let size = Int(harness.log.size)
+        try harness.log.markIdle()
+        try #require(harness.log.size > size)
+        try harness.log.roll(now: ReplicaHarness.now)
+        try harness.append(2..<3)
+        try harness.log.close()
+        harness.disk.truncate(first, to: size)
+        #expect(try harness.reopened().log.recovery.damages.isEmpty)
     }
 
     @Test("is not suspected in a sound log", arguments: [false, true])
