@@ -181,7 +181,8 @@ let package = Package(
         module(
             "Consensus/Peers",
             [
-                "Replication", "CommitLog", "Encryption", "Sockets", "Records", "Repeats", "Faults", "Bytes",
+                "Replication", "CommitLog", "Encryption", "Sockets", "Records", "Repeats", "Faults",
+                "Bytes",
                 nioCore, nioPosix, crypto, deque, logging,
             ]),
 
@@ -236,7 +237,8 @@ let package = Package(
             [
                 "Participation",
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
-                "RaftCore", "CommitLog", "Disk", "Records", "Repeats", "Faults", "Sharing", "Bytes", deque,
+                "RaftCore", "CommitLog", "Disk", "Records", "Repeats", "Faults", "Sharing", "Bytes",
+                deque,
                 logging,
             ]),
         module(
@@ -399,18 +401,22 @@ let package = Package(
         tests("Base/BytesTests"),
         tests("Base/ExpressionsTests"),
         tests("Base/RecordsTests", ["TestSupport"], exclude: ["Golden"]),
-        tests("Base/CompressionTests", ["TestSupport", "Bytes"],
+        tests(
+            "Base/CompressionTests", ["TestSupport", "Bytes"],
             exclude: ["Golden"]),
         tests("Base/EncryptionTests", ["TestSupport", "SecuritySupport", nioEmbedded, nioPosix]),
         tests("Base/ThreadingTests"),
         tests("Storage/DiskTests", ["SimulatedDisk", "PosixDisk"]),
-        tests("Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],
+        tests(
+            "Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],
             exclude: ["Golden/Files"]),
         tests("Consensus/RaftCoreTests"),
         tests("Consensus/RaftScenariosTests", ["RaftCore", "Positions"], exclude: ["Scenarios"]),
-        tests("Consensus/ReplicationTests", ["TestSupport", "SimulatedDisk", "Positions"],
+        tests(
+            "Consensus/ReplicationTests", ["TestSupport", "SimulatedDisk", "Positions"],
             exclude: ["Golden"]),
-        tests("Consensus/PeersTests", ["TestSupport", "RaftCore", nioEmbedded],
+        tests(
+            "Consensus/PeersTests", ["TestSupport", "RaftCore", nioEmbedded],
             exclude: ["Golden"]),
         tests("Gossip/SerfWireTests", exclude: ["Golden"]),
         tests("Gossip/SwimCoreTests"),
@@ -435,15 +441,37 @@ let package = Package(
         tests("Server/AdminTests"),
         tests("Server/TracesTests"),
         tests("Server/PartitionRuntimeTests", ["TestSupport", "SimulatedDisk", "PosixDisk"]),
-        tests("Server/CoordinatorsTests", ["TestSupport", "Traces", "Meters", "SimulatedDisk", "Disk"]),
-        tests("Server/BrokerRuntimeTests", ["TestSupport", "BrokerSupport", "RaftCore", "SimulatedDisk", "PosixDisk", "Compression"]),
-        tests("Server/AgentTests", ["TestSupport", "SecuritySupport", "CordwoodClient", "LogAPI", "CommitLog", "SimulatedDisk", swiftProtobuf]),
+        tests(
+            "Server/CoordinatorsTests",
+            ["TestSupport", "Traces", "Meters", "SimulatedDisk", "Disk"]),
+        tests(
+            "Server/BrokerRuntimeTests",
+            [
+                "TestSupport", "BrokerSupport", "RaftCore", "SimulatedDisk", "PosixDisk",
+                "Compression",
+            ]),
+        tests(
+            "Server/AgentTests",
+            [
+                "TestSupport", "SecuritySupport", "CordwoodClient", "LogAPI", "CommitLog",
+                "SimulatedDisk", swiftProtobuf,
+            ]),
         tests("Protocols/SaslTests", ["SecuritySupport"]),
         tests("Protocols/KafkaProtocolTests", exclude: ["Golden"]),
-        tests("Protocols/KafkaServiceTests", ["TestSupport", "SecuritySupport", "BrokerSupport", "PartitionRuntime", "SimulatedDisk", "Disk", "Threading", "Compression", crypto, nioEmbedded]),
+        tests(
+            "Protocols/KafkaServiceTests",
+            [
+                "TestSupport", "SecuritySupport", "BrokerSupport", "PartitionRuntime",
+                "SimulatedDisk", "Disk", "Threading", "Compression", crypto, nioEmbedded,
+            ]),
         tests("Protocols/GoAwayTests", [nioEmbedded, hpack]),
         tests("Protocols/LogAPITests"),
-        tests("Protocols/LogServiceTests", ["BrokerSupport", "Coordinators", "Participation", "SimulatedDisk", "Disk", "Compression", logging]),
+        tests(
+            "Protocols/LogServiceTests",
+            [
+                "BrokerSupport", "Coordinators", "Participation", "SimulatedDisk", "Disk",
+                "Compression", logging,
+            ]),
         tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
         tests("Client/CordwoodTestingTests"),
         tests("Client/CertificatesTests"),
@@ -456,6 +484,8 @@ let package = Package(
 )
 
 for tests in package.targets where tests.isTest {
-    guard let module = package.targets.first(where: { $0.name + "Tests" == tests.name }) else { continue }
+    guard let module = package.targets.first(where: { $0.name + "Tests" == tests.name }) else {
+        continue
+    }
     tests.dependencies += [Target.Dependency(stringLiteral: module.name)] + module.dependencies
 }
