@@ -14,6 +14,8 @@ struct StatedEnd {
     var nextOffset: Offset
     /// The checkpoint's term; `nil` if the store is closed there.
     var term: Term?
+    /// Whether a later frame contradicts the statement, although a failed write may leave one.
+    var excludesMore = false
 
     /// How a store compares with the statement.
     enum Finding {
@@ -21,7 +23,7 @@ struct StatedEnd {
         case possible
         /// The frames end before the position.
         case shorter
-        /// A frame crosses the position, another entry ends there, or a closed store goes on.
+        /// A frame crosses the position, another entry ends there, or an excluded one follows.
         case different
     }
 
@@ -48,7 +50,7 @@ struct StatedEnd {
                 if frame.kind.isEntry { last = frame }
             }
         }
-        if term == nil, case .frame = try scanner.next(checkingPayloads: false) {
+        if excludesMore, case .frame = try scanner.next(checkingPayloads: false) {
             return .different
         }
         let matches = last.map { $0.nextIndex == nextIndex && $0.endOffset == nextOffset } ?? true
@@ -78,10 +80,14 @@ extension LogSurvey {
             let (store, base) = (stores[place], stores[place].header.baseOffset)
             let next = stores.dropFirst(place + 1).first?.header
             var ends: [(StatedEnd, isDurable: Bool)] = []
-            if let end = next.flatMap(store.header.end) {
+            // Until a checkpoint covers a closed store, a power failure may undo any write to it.
+            if let end = next.flatMap(store.header.end),
+                checkpoint.map({ base < $0.segment }) ?? true
+            {
                 let stated = StatedEnd(
-                    position: end.size, nextIndex: end.nextIndex, nextOffset: end.nextOffset)
-                ends.append((stated, base < checkpoint?.segment ?? .zero))
+                    position: end.size, nextIndex: end.nextIndex, nextOffset: end.nextOffset,
+                    excludesMore: checkpoint == nil)
+                ends.append((stated, checkpoint != nil))
             }
             if let checkpoint, checkpoint.segment == base {
                 let stated = StatedEnd(

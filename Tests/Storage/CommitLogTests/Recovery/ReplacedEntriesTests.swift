@@ -89,6 +89,13 @@ struct ReplacedEntriesTests {
         #expect(finding == .beyondRepair(FileError(.read, first, code: 0, reason: .inputOutput)))
     }
 
+    @Test("is harmless if it only goes on after the end, as after a failed write")
+    func longer() throws {
+        let (harness, older) = try make(replacedSizes: [20], rolls: false, rollsAtCut: true)
+        harness.disk.restore(first, from: older)
+        #expect(try harness.reopened(committedHint: harness.log.lastIndex).numbers() == [0, 1])
+    }
+
     @Test("is not suspected in a store that a repair has left shorter than stated")
     func shortened() throws {
         let harness = try ReplicaHarness()
