@@ -12,13 +12,15 @@ package final class ClusterEntry {
 
     private let context: ControlContext
     private let proposals: Proposals
+    private let gate: FeatureGate
     /// This server's start with all its named listeners, once the cluster has recorded the start.
     private var joined: ServerStart?
     private var isRegistering = false
 
-    init(_ context: ControlContext, _ proposals: Proposals) {
+    init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
         self.context = context
         self.proposals = proposals
+        self.gate = gate
     }
 
     /// Founds the cluster if that was not done yet, and tells it of this server's start.
@@ -27,7 +29,8 @@ package final class ClusterEntry {
     /// founder has created the group log. May be repeated after a failure.
     package func join(_ start: ServerStart, then completion: @escaping Completion<Void>) {
         let steps: [(@escaping Completion<Void>) -> Void] = [
-            found, { self.record(start, then: $0) }, rename, initialize, registerListeners,
+            { self.found(with: start, then: $0) }, { self.record(start, then: $0) }, rename,
+            initialize, registerListeners,
             // Clients may ask any server for replicas on this one.
             proposals.awaitEffect, createGroupLog,
         ]
@@ -60,14 +63,28 @@ package final class ClusterEntry {
         proposals.submit(decide, then: finishing(completion))
     }
 
-    private func found(then completion: @escaping Completion<Void>) {
+    private func found(with start: ServerStart, then completion: @escaping Completion<Void>) {
         let settings = context.settings
         guard context.own == ClusterState.founder else { return completion(.success(())) }
         propose(then: completion) { state in
             guard state.clusterID == nil else { return [] }
             return self.initialAccess(state)
                 + [.server(.found(store: settings.identity.store, name: settings.name))]
+                + self.initialLevel(with: start)
         }
+    }
+
+    /// The events that raise a new cluster to the level whose formats its founder has used alone.
+    ///
+    /// They come with the founding, before a server with a lower limit can join and copy those formats.
+    private func initialLevel(with start: ServerStart) -> [ClusterEvent] {
+        guard gate.marked > ClusterState.accessLevel else { return [] }
+        var start = start
+        (start.featureLevel, start.namedListeners) = (min(start.featureLevel, gate.marked), [])
+        return [
+            .server(.start(context.own, start)),
+            .server(.raiseFeatureLevel(to: start.featureLevel)),
+        ]
     }
 
     private func record(

@@ -80,7 +80,7 @@ package final class ControlNode {
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
-        entry = ClusterEntry(context, proposals)
+        entry = ClusterEntry(context, proposals, gate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)
         retention = RetentionGate(context, proposals)

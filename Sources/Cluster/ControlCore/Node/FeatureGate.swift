@@ -11,7 +11,7 @@ internal import HostCore
 final class FeatureGate {
     private let context: ControlContext
     /// The level in `store.id`.
-    private var marked: UInt16
+    private(set) var marked: UInt16
     private var hasReportedFailure = false
 
     init(_ context: ControlContext) throws(Fault) {
