@@ -77,7 +77,11 @@ extension GroupCore {
         let request = GroupRequest.consumerHeartbeat(body)
         let isNew = body.isJoin && !groups.contains(body.groupID)
         if isNew, !makeGroup(body.groupID) {
-            return turn.answer(id, request.refused(.coordinatorNotAvailable))
+            let message =
+                "the coordinator has no room for another group: delete unused groups, or raise "
+                + "memory.groups"
+            return turn.answer(
+                id, .consumerHeartbeat(.init(error: .groupMaxSizeReached, message: message)))
         }
         ask(body.groupID, id, request, absent: request.refused(.unknownMemberID)) {
             $0.heartbeat(id, body, &$1)
@@ -100,7 +104,7 @@ extension GroupCore {
             return group.isAvailable ? nil : .coordinatorNotAvailable
         }
         guard request.memberID.isEmpty else { return .unknownMemberID }
-        return makeGroup(request.groupID) ? nil : .coordinatorNotAvailable
+        return makeGroup(request.groupID) ? nil : .groupMaxSizeReached
     }
 
     mutating func commit(
@@ -132,12 +136,15 @@ extension GroupCore {
         guard !groups.contains(request.groupID) else { return nil }
         guard request.generation < 0 else { return .illegalGeneration }
         guard request.groupID.utf8.count <= Group.textSizeMax else { return .invalidGroupID }
-        return makeGroup(request.groupID) ? nil : .coordinatorNotAvailable
+        return makeGroup(request.groupID) ? nil : .invalidCommitOffsetSize
     }
 
     /// Creates a group; returns `false` if there are too many.
+    ///
+    /// No group is evicted, since its offsets would be lost. Callers answer with errors that clients
+    /// report instead of retrying.
     private mutating func makeGroup(_ id: String) -> Bool {
-        guard groups.count < turn.settings.groupsMax else { return false }
+        guard !refusesNewGroups else { return false }
         groups.insert(Group(id: id, at: turn.time))
         return true
     }

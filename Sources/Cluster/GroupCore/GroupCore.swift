@@ -141,6 +141,15 @@ public struct GroupCore: Sendable {
             .compactMap(\.self).min()
     }
 
+    /// An estimate of the memory of all groups, in bytes.
+    package var footprint: Int { groups.footprint }
+
+    /// Whether new groups are refused; the last tenth of the memory is left to existing ones.
+    package var refusesNewGroups: Bool {
+        groups.count >= turn.settings.groupsMax
+            || groups.footprint >= turn.settings.footprintMax / 10 * 9
+    }
+
     mutating func begin(at time: GroupTime) {
         // Keep the monotonic time from going back; the wall clock may.
         let earliest = turn.time.milliseconds
@@ -154,6 +163,7 @@ public struct GroupCore: Sendable {
         _ id: String, _ body: (inout Group, inout Turn) -> Result
     ) -> Result? {
         turn.wakeTime = nil
+        turn.room = turn.settings.footprintMax - groups.footprint
         var isForgotten = false
         var wakeTime: Int64?
         let result = groups.change(id) { group in

@@ -8,7 +8,7 @@ public enum GroupError: Int16, Error, Sendable, Hashable, CaseIterable {
     case offsetMetadataTooLarge = 12
     /// The records have not been replayed yet.
     case coordinatorLoadInProgress = 14
-    /// Something could not be made durable, the group is being deleted, or there are too many groups.
+    /// Something could not be made durable, or the group is being deleted.
     case coordinatorNotAvailable = 15
     /// Another server coordinates the group.
     case notCoordinator = 16
@@ -24,7 +24,7 @@ public enum GroupError: Int16, Error, Sendable, Hashable, CaseIterable {
     case invalidSessionTimeout = 26
     /// A rebalance began: join again.
     case rebalanceInProgress = 27
-    /// The group has committed offsets of too many partitions.
+    /// The group or its coordinator has no room for more committed offsets.
     case invalidCommitOffsetSize = 28
     /// A field has an invalid value.
     case invalidRequest = 42
@@ -34,7 +34,7 @@ public enum GroupError: Int16, Error, Sendable, Hashable, CaseIterable {
     case groupIDNotFound = 69
     /// Join again with the member id of the answer.
     case memberIDRequired = 79
-    /// The group has reached its limit of members, or of bytes kept for them.
+    /// The group has no room for another member, or its coordinator for another group.
     case groupMaxSizeReached = 81
     /// Another member took over the instance id.
     case fencedInstanceID = 82

@@ -50,6 +50,8 @@ public struct GroupSettings: Sendable, Equatable {
     public var offsetBytesMax = 32 << 20
     /// The most bytes of the metadata beside a committed offset, in UTF-8.
     public var offsetMetadataSizeMax = 4096
+    /// The most memory of all groups, in bytes: see ``GroupCore/footprint``.
+    package var footprintMax = Int.max
     /// How often the coordinators of transactions are asked about old pending offsets.
     package var inquiryInterval = InquirySchedule.defaultInterval
 

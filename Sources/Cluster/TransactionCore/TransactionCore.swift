@@ -70,6 +70,8 @@ package struct TransactionCore: Sendable {
     package private(set) var idCount = 0
     /// The open transactions whose decision may be lost; only during the replay.
     private var doubted: Set<TransactionalID> = []
+    /// Ids that could be evicted at the last search, the longest idle last, and when to search again.
+    private var evictable: (ids: [TransactionalID], nextSearch: Int64) = ([], .min)
     private var writes: Deque<Write> = []
     private var deadlines = BinaryHeap<Deadline>()
     private var confirmations = TaskQueue()
@@ -212,10 +214,12 @@ package struct TransactionCore: Sendable {
     /// Applies everything that is due for an id, and stores the result.
     private mutating func advance(_ id: TransactionalID) {
         guard var slot = slots[id], !slot.isWriting else { return }
+        let isFull = slot.state == nil && idCount >= settings.idsMax
+        let victim = isFull && !slot.waiters.isEmpty ? nextVictim() : nil
         var transition = Transition(
             slot.state, rule: slot.rule, spareProducerID: spareProducerID, random: random,
             settings: settings,
-            hasRoomForID: idCount < settings.idsMax, now: now, wallTime: time.wallTime)
+            hasRoomForID: !isFull || victim != nil, now: now, wallTime: time.wallTime)
         let mustWrite = slot.dueTime <= now && act(on: &slot, of: id, &transition)
         let verdicts = slot.waiters.map { waiter in
             (
@@ -245,6 +249,31 @@ package struct TransactionCore: Sendable {
             }
         }
         put(slot, of: id)
+        guard let victim, slot.isWriting else { return }
+        slots[victim]?.dueTime = time.milliseconds
+        advance(victim)
+    }
+
+    /// The number of ids that could be evicted at a time; 0 while half of the room is free.
+    package func evictableCount(at time: Int64) -> Int {
+        idCount <= settings.idsMax / 2 ? 0 : slots.values.count { isEvictable($0, at: time) }
+    }
+
+    private func isEvictable(_ slot: Slot, at time: Int64) -> Bool {
+        slot.isIdle && time - (slot.dueTime - settings.idleRetention) >= settings.idleMin
+    }
+
+    /// The id that has been idle the longest, if it can be evicted.
+    private mutating func nextVictim() -> TransactionalID? {
+        while let id = evictable.ids.last {
+            if let slot = slots[id], isEvictable(slot, at: now) { return id }
+            evictable.ids.removeLast()
+        }
+        guard evictable.nextSearch <= now else { return nil }
+        let ids = slots.filter { isEvictable($0.value, at: now) }
+            .sorted { ($0.value.dueTime, $0.key) > ($1.value.dueTime, $1.key) }.map(\.key)
+        evictable = (ids, now + Self.pause)
+        return ids.last
     }
 
     /// Takes the coordinator's own step; returns whether the state has to be stored even if it is the same.

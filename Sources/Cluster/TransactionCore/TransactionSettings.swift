@@ -8,7 +8,11 @@ public struct TransactionSettings: Sendable, Equatable {
     public var idleRetention: Int64 = 7 * 86_400_000
     /// The most transactional ids of one coordinator.
     public var idsMax = 100_000
+    /// The idle time after which an id is evicted for a new one, once there are ``idsMax``.
+    package var idleMin: Int64 = 900_000
 
+    /// An estimate of the memory of an id, in bytes.
+    package static let idSize = 1024
     /// The most partitions and groups of one transaction.
     package static let participantsMax = 10_000
 

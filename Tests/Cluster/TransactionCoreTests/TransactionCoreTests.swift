@@ -197,6 +197,26 @@ struct TransactionCoreTests {
         #expect(driver.ask(driver.end(first.producer, .commit)) == .refused(.fenced))
     }
 
+    @Test("evicts the longest idle id for a new one, but none that is recent or has a transaction")
+    func eviction() throws {
+        let driver = Driver { ($0.idsMax, $0.idleMin) = (3, 10_000) }
+        let ids = ["z", "a", "c", "d", "e"].compactMap { TransactionalID($0) }
+        func isRefused(_ id: TransactionalID) -> Bool {
+            driver.ask(.initialize(id, timeout: 1, stated: nil)) == .refused(.tooManyIDs)
+        }
+        _ = try driver.begin()
+        for id in ids[..<2] {
+            driver.pass(1000)
+            #expect(!isRefused(id))
+        }
+        #expect(isRefused(ids[2]))
+        driver.pass(10_000)
+        #expect(!isRefused(ids[2]))
+        #expect(driver.log[ids[0]] == nil && driver.log[ids[1]] != nil)
+        #expect(!isRefused(ids[3]) && isRefused(ids[4]))
+        #expect(Set(driver.log.keys) == [id, ids[2], ids[3]] && driver.core.idCount == 3)
+    }
+
     @Test("limits timeouts, ids and participants")
     func limits() throws {
         let driver = Driver { $0.idsMax = 1 }

@@ -66,7 +66,10 @@ public struct ClusterProblem: Sendable, Equatable {
         case purgeDelayed = "purge-delayed"
     }
 
-    public var kind: Kind
+    /// The kind; for a newer one the closest of these.
+    public var kind: Kind { didSet { name = kind.rawValue } }
+    /// The name of the kind, as the API and the command line show it.
+    package var name: String
     /// Whether the cluster works as it should in spite of the problem.
     public var isWarning: Bool
     /// The problem and its cause, for people.
@@ -82,6 +85,7 @@ public struct ClusterProblem: Sendable, Equatable {
         servers: [UInt32] = []
     ) {
         self.kind = kind
+        name = kind.rawValue
         self.isWarning = isWarning
         self.message = message
         self.remedy = remedy

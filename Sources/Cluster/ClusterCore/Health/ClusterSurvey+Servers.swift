@@ -166,6 +166,7 @@ extension ClusterSurvey {
             health.problems.append(RepairReview(of: self).problem(of: server, report.failures))
         }
         health.problems += CompactionReview(of: self).problems(of: server, report)
+        health.problems += report.limits.compactMap { $0.problem(of: server, named: name(server)) }
         if !report.gossipTrouble.isEmpty {
             health.problems.append(
                 ClusterProblem(

@@ -26,6 +26,7 @@ internal import Bytes
 ///      …  list of refused copies of members: text name, text reason
 ///      …  list of failures of compaction: topic id, u32 partition, text
 ///      …  list of delayed purges: topic id, u32 partition, list of servers: u32
+///      …  list of limits: text name, u16 percent in use, text remedy
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -72,6 +73,11 @@ extension ServerReport {
             bytes.appendBigEndian(purge.partition)
             bytes.appendList(purge.servers) { $1.appendBigEndian($0) }
         }
+        bytes.appendList(limits) { usage, bytes in
+            bytes.appendText(usage.limit)
+            bytes.appendBigEndian(usage.percent)
+            bytes.appendText(usage.remedy)
+        }
         return bytes
     }
 
@@ -114,6 +120,7 @@ extension ServerReport {
             copies = reader.isAtEnd ? [] : try reader.refusals()
             cleaningFailures = reader.isAtEnd ? [] : try reader.failures()
             delayedPurges = reader.isAtEnd ? [] : try reader.delayedPurges()
+            limits = reader.isAtEnd ? [] : try reader.limits()
         } catch {
             return nil
         }
@@ -151,6 +158,13 @@ extension ByteReader {
             ServerReport.DelayedPurge(
                 topic: try reader.topicID(), partition: try reader.integer(),
                 servers: try reader.list { reader throws(Malformed) in try reader.integer() })
+        }
+    }
+
+    fileprivate mutating func limits() throws(Malformed) -> [LimitUsage] {
+        try list { reader throws(Malformed) in
+            LimitUsage(
+                try reader.text(), percent: try reader.integer(), remedy: try reader.text())
         }
     }
 

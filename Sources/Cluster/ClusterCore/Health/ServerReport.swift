@@ -151,6 +151,7 @@ public struct ServerReport: Sendable, Equatable {
     /// The replicas whose last pass of compaction has failed.
     public var cleaningFailures: [Failure] = []
     public var delayedPurges: [DelayedPurge] = []
+    package var limits: [LimitUsage] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

@@ -57,9 +57,9 @@ extension ClassicGroup {
         guard sharesProtocol(request, without: known) else { return .inconsistentGroupProtocol }
         let size = Member(id: known, request, sessionDeadline: 0).size
         let present = members[known]?.size ?? 0
-        guard memberBytes - present + size <= turn.settings.memberBytesMax else {
-            return .groupMaxSizeReached
-        }
+        guard memberBytes - present + size <= turn.settings.memberBytesMax,
+            members.contains(known) || size <= turn.room
+        else { return .groupMaxSizeReached }
         return nil
     }
 

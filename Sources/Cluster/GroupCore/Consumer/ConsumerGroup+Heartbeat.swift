@@ -117,6 +117,9 @@ extension ConsumerGroup {
                 "a group is limited to \(turn.settings.membersMax) members and "
                     + "\(turn.settings.memberBytesMax) bytes of subscriptions")
         }
+        guard member.size <= turn.room || members.predecessor(of: member) != nil else {
+            throw HeartbeatRefusal(.groupMaxSizeReached, "the groups have used up memory.groups")
+        }
         return member
     }
 

@@ -7,7 +7,7 @@ struct ConsumerMemberTable: Sendable {
     private var instances = SortedMap<String, String>()
     private var held: Set<GroupPartition> = []
     private var subscriptionCounts: [String: Int] = [:]
-    private var bytes = 0
+    private(set) var bytes = 0
 
     /// Sorted by id.
     var all: [ConsumerMember] { members.values }

@@ -22,7 +22,7 @@ extension Group {
         }
         let projected = projectedPending(turn)
         let order = transaction == nil ? 0 : projected.nextOrder
-        var room = OffsetRoom(self, turn.settings, pending: transaction == nil ? nil : projected)
+        var room = OffsetRoom(self, turn, pending: transaction == nil ? nil : projected)
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
@@ -59,7 +59,8 @@ extension Group {
         /// The bytes that pending offsets may still take; `nil` for a commit outside of a transaction.
         private var pendingBytes: Int?
 
-        init(_ group: Group, _ settings: GroupSettings, pending: PendingOffsets?) {
+        init(_ group: Group, _ turn: Turn, pending: PendingOffsets?) {
+            let settings = turn.settings
             // The end of a transaction writes each of its offsets twice in one batch.
             pendingBytes = pending?.all.reduce(settings.offsetBytesMax / 2) {
                 $0
@@ -71,6 +72,7 @@ extension Group {
             bytes =
                 settings.offsetBytesMax - group.offsets.bytes
                 - group.offsets.count * group.id.utf8.count - group.offsetBytesUnderWay
+            bytes = min(bytes, turn.room)
             requestBytes = settings.offsetBytesMax
         }
 

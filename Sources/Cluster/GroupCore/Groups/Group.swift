@@ -30,6 +30,12 @@ struct Group: Sendable {
     /// Whether an id or name is within ``textSizeMax``.
     static func allows(_ text: String) -> Bool { text.utf8.count <= textSizeMax }
 
+    /// An estimate of the group's memory in bytes, with its share of a snapshot.
+    var footprint: Int {
+        2048 + offsets.bytes + (offsets.count + pendingOffsets.count) * (192 + 2 * id.utf8.count)
+            + membership.footprint
+    }
+
     /// Whether the group takes requests that change it.
     var isAvailable: Bool { !isDead && membership.consumer?.journal.hasFailed != true }
 

@@ -30,6 +30,16 @@ enum Membership: Sendable {
         }
     }
 
+    /// An estimate of the members' memory in bytes, with their durable copy.
+    var footprint: Int {
+        let (count, bytes) =
+            switch self {
+            case .classic(let group): (group.members.count, group.memberBytes)
+            case .consumer(let group): (group.members.all.count, group.members.bytes)
+            }
+        return 512 * count + 2 * bytes
+    }
+
     var deadline: Int64? {
         switch self {
         case .classic(let group): group.deadline

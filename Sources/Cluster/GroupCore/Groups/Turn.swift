@@ -18,6 +18,8 @@ struct Turn: Sendable {
     private(set) var waiting: [RequestID: String] = [:]
     /// The earliest timer that the current group has asked for since this was `nil`.
     var wakeTime: Int64?
+    /// The bytes by which the current group may grow within ``GroupSettings/footprintMax``.
+    var room = Int.max
     /// The topics that the server knows.
     var topics = GroupTopics()
     /// Whether ``topics`` may be older than the topics of the previous coordinator.

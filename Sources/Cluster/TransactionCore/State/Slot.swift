@@ -43,5 +43,10 @@ struct Slot: Sendable {
     /// The earliest time at which anything is due.
     var deadline: Int64 { isWriting ? .max : waiters.reduce(dueTime) { min($0, $1.deadline) } }
 
+    /// Whether nothing is under way for the id, so that ``dueTime`` is the time at which it expires.
+    var isIdle: Bool {
+        state != nil && state?.current == nil && !isAhead && !isWriting && waiters.isEmpty
+    }
+
     var isUnused: Bool { state == nil && !isWriting && waiters.isEmpty }
 }

@@ -12,6 +12,7 @@ package final class NodeCommons: Sendable {
     package let journal: SharedJournal
     /// `nil` without a write-ahead log.
     package let wal: WALWriter?
+    package let producers: Shared<ProducerTally>
     let copies: Shared<TokenBucket>
     let cleaningTurns: Shared<CleaningTurns>
     /// The time of each shard's next turn, in milliseconds of the monotonic clock.
@@ -19,11 +20,12 @@ package final class NodeCommons: Sendable {
 
     package init(
         shardCount: Int, journal: SharedJournal, wal: WALWriter?, copyBytesPerSecond: Int?,
-        locks: LockMaker
+        producers: ProducerTally = ProducerTally(), locks: LockMaker
     ) {
         self.shardCount = shardCount
         self.journal = journal
         self.wal = wal
+        self.producers = Shared(producers, locks)
         copies = Shared(TokenBucket(bytesPerSecond: copyBytesPerSecond), locks)
         cleaningTurns = Shared(CleaningTurns(), locks)
         dueTimes = Shared(Array(repeating: .max, count: shardCount), locks)

@@ -74,6 +74,7 @@ extension ReplicaNode {
         for replica in sortedReplicas {
             replica.log.ageProducers(
                 at: now.milliseconds, recordedHorizon: recordedHorizon(of: replica))
+            replica.log.limitProducers(by: commons.producers)
             do throws(LogError) {
                 try replica.log.rollIfOld(now: now.wall)
             } catch {

@@ -54,6 +54,9 @@ struct BatchReader {
         while position < segment.size {
             let count = Int(min(UInt64(chunkSize), segment.size - position))
             let memory = memorySource(count)
+            guard unsafe memory.bytes.count >= count else {
+                return FetchedBatches(memory: memory, slices: [], nextOffset: wanted, of: snapshot)
+            }
             var isHandedOver = false
             defer { if !isHandedOver { memory.release() } }
             let read = try onDisk { () throws(FileError) in

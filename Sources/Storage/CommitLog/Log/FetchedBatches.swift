@@ -10,6 +10,8 @@ public import Records
 public struct BatchMemory: @unchecked Sendable {
     let bytes: UnsafeMutableRawBufferPointer
     let owner: AnyObject?
+    /// Lives as long as the memory, so that a budget learns when it is free.
+    package var claim: AnyObject?
 
     /// Wraps memory that `owner` keeps alive.
     public init(_ bytes: UnsafeMutableRawBufferPointer, keptBy owner: AnyObject) {
@@ -27,6 +29,9 @@ public struct BatchMemory: @unchecked Sendable {
 
     /// Allocates on the heap.
     public static let heap: Source = { BatchMemory(count: $0) }
+
+    /// The result of a source that has no memory for a read, which then returns no batches.
+    package static var refused: BatchMemory { BatchMemory(count: 0) }
 
     func release() {
         if owner == nil { unsafe bytes.deallocate() }
@@ -100,7 +105,7 @@ public final class FetchedBatches: @unchecked Sendable {
     /// The owner of the memory, if the caller supplied it.
     public var owner: AnyObject? { memory.owner }
 
-    /// Whether the read returned no batches, because it started at the high watermark.
+    /// Whether the read returned no batches: it started at the high watermark, or got no memory.
     public var isEmpty: Bool { slices.isEmpty }
 
     /// The total size of all batches in bytes.

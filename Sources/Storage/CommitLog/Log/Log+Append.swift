@@ -169,6 +169,7 @@ extension Log {
             try undoWrite(error)
         }
         producers.commit()
+        producerShare?.count = producers.count
         redo?.note(run, at: active.size)
         let isReplicated = settings.commitRule == .byCaller
         for header in run.headers {

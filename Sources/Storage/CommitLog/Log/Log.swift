@@ -121,6 +121,8 @@ public final class Log {
     var durableLogStart = Offset.zero
     /// The idempotent producers, as of the last frame.
     var producers: ProducerTable
+    /// `nil` unless the producers count against the limit of a server.
+    var producerShare: ProducerShare?
     /// The transactions, as of the last frame.
     var transactions: TransactionTable
     /// The time of the idempotent producers, which runs as ``ageProducers(at:)`` says.

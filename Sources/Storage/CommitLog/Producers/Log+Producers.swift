@@ -2,6 +2,7 @@
 
 internal import Disk
 package import Records
+package import Sharing
 
 extension Log {
     /// Lets time pass for idempotent producers, which are forgotten when idle for too long.
@@ -26,6 +27,18 @@ extension Log {
         // So may cleaned ones, with an older store; the owner's record reveals that.
         let cleaned = min(cleaning.cleanOffset, recordedHorizon)
         transactions.forget(before: max(cleaned, min(startOffset, durableLogStart)))
+    }
+
+    /// Counts the log's producers in the tally of its server, and forgets idle ones if that is crowded.
+    package func limitProducers(by tally: Shared<ProducerTally>) {
+        if producerShare == nil { producerShare = ProducerShare(of: tally) }
+        if !producers.isEmpty, let idleMax = tally.with({ $0.isCrowded ? $0.idleMin : nil }) {
+            producers.expire(now: producerTime, idleMax: idleMax) {
+                transactions.openEntry(of: $0) != nil
+            }
+            producers.shrink()
+        }
+        producerShare?.count = producers.count
     }
 
     /// Whether a start needs the state of producers or transactions.

@@ -131,16 +131,26 @@ struct ProducerTable: Sendable {
         return true
     }
 
-    /// Removes producers that have been idle for longer than the limit.
-    mutating func expire(now: Timestamp, keeping isKept: (Int64) -> Bool = { _ in false }) {
+    /// Removes producers that have been idle for longer than the expiry, or than `idleMax` milliseconds.
+    mutating func expire(
+        now: Timestamp, idleMax: Int64 = .max, keeping isKept: (Int64) -> Bool = { _ in false }
+    ) {
         var place = oldest
         while place != Self.none {
             let (lastUse, next) = (slots[Int(place)].window.lastUse, slots[Int(place)].newer)
             if lastUse > now { return forgetFuture(now) }
-            guard now.milliseconds(since: lastUse) > limits.expiry else { return }
+            guard now.milliseconds(since: lastUse) > min(idleMax, limits.expiry) else { return }
             if !isKept(slots[Int(place)].id) { remove(place) }
             place = next
         }
+    }
+
+    /// Releases the memory of removed producers, if they are the majority.
+    mutating func shrink() {
+        guard free.count > count, journal.isEmpty else { return }
+        var table = ProducerTable(limits: limits)
+        visit { table.linkNewest(table.insert($0, $1)) }
+        self = table
     }
 
     private func oldestPlace(unless isKept: (Int64) -> Bool) -> Int32? {

@@ -28,7 +28,7 @@ struct ConsumerGroupTests {
     mutating func limits() {
         driver = .consuming { ($0.groupsMax, $0.memberBytesMax) = (1, 100) }
         driver.beat("a", 0)
-        #expect(driver.beat("a", 0) { $0.groupID = "h" }?.error == .coordinatorNotAvailable)
+        #expect(driver.beat("a", 0) { $0.groupID = "h" }?.error == .groupMaxSizeReached)
         #expect(
             driver.beat("a") { $0.topics = (0..<9).map { "t\($0)" } }?.error == .groupMaxSizeReached
         )

@@ -172,7 +172,25 @@ struct JoinTests {
         #expect(driver.core.groupCount == 0)
         driver.join("b")
         let second = driver.join("c")
-        #expect(driver.joined(second)?.error == .coordinatorNotAvailable)
+        #expect(driver.joined(second)?.error == .groupMaxSizeReached)
+    }
+
+    @Test("a full coordinator refuses new groups, then growth, and has room again after a deletion")
+    func footprint() {
+        var driver = Driver { $0.footprintMax = 100_000 }
+        func commit(_ group: String, _ partition: Int32 = 0) -> GroupError? {
+            let request = driver.commit(group, partition: partition, to: 1)
+            return driver.committed(request) ?? nil
+        }
+        let accepted = (0..<100).count { commit("g\($0)") == nil }
+        #expect((30..<50).contains(accepted) && commit("new") == .invalidCommitOffsetSize)
+        let join = driver.join("new")
+        #expect(driver.joined(join)?.error == .groupMaxSizeReached)
+        #expect((10..<50).contains((1..<100).count { commit("g0", Int32($0)) == nil }))
+        let member = driver.join("g1", metadata: [UInt8](repeating: 1, count: 1000))
+        #expect(driver.joined(member)?.error == .groupMaxSizeReached)
+        #expect(commit("g1") == nil && driver.core.footprint < 101_000)
+        #expect(driver.delete("g0") == [nil] && commit("new") == nil)
     }
 
     @Test("a new member makes the others join again, and the leader stays the leader")

@@ -2,6 +2,7 @@
 
 import Disk
 import Records
+import Sharing
 import SimulatedDisk
 import Testing
 
@@ -26,6 +27,27 @@ struct ProducerTests {
         #expect(harness.appendProduced(batch(sequence: 3)) == [.duplicate(3)])
         #expect(harness.log.nextOffset == 4)
         #expect(harness.log.nextIndex == LogIndex(3))
+    }
+
+    @Test("a crowded server forgets only the producers that cannot repeat a batch any more")
+    func crowded() throws {
+        let tally = Shared(ProducerTally(countMax: 8, idleMin: 1000)) { nil }
+        var harness = try LogHarness()
+        func pass(to time: Int64) -> Int {
+            harness.log.ageProducers(at: time)
+            harness.log.limitProducers(by: tally)
+            return tally.with { $0.count }
+        }
+        #expect(pass(to: 0) == 0)
+        for id in Int64(1)...6 { _ = harness.appendProduced(batch(id, sequence: 0)) }
+        #expect(pass(to: 5000) == 6)
+        for id in Int64(7)...8 { _ = harness.appendProduced(batch(id, sequence: 0)) }
+        #expect(tally.with { $0.isFull })
+        #expect(pass(to: 6000) == 2)
+        harness.log.checkInvariants()
+        #expect(harness.appendProduced(batch(7, sequence: 0)) == [.duplicate(6)])
+        try harness.reopen()
+        #expect(tally.with { $0.count } == 0)
     }
 
     @Test("a follower knows the sequence numbers of its leader's producers")
