@@ -305,10 +305,10 @@ let package = Package(
         module(
             "Protocols/LogService",
             [
-                "TransactionCore", "GoAway",
-                "LogAPI", "BrokerRuntime", "Traces", "Meters", "GroupCore", "ClusterCore",
-                "AccessCore", "CommitLog", "Encryption", "Records", "Faults", "Bytes", grpcCore,
-                grpcTransport, grpcProtobuf, swiftProtobuf, deque,
+                "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Threading", "Traces",
+                "Meters", "GroupCore", "ClusterCore", "AccessCore", "CommitLog", "Encryption",
+                "Records", "Faults", "Bytes", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf,
+                nioCore, http2, hpack, deque, logging,
             ]),
 
         // The client library, the test server, the command line.

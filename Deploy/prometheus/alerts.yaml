@@ -228,10 +228,10 @@ groups:
       # Also fires for a group without any consumer, whose lag grows by a second each second.
       - alert: CordwoodGroupFallsBehind
         expr: >-
-          max without (instance, topic, partition) (cordwood_group_lag_seconds) > 600
+          max without (instance) (cordwood_group_max_lag_seconds) > 600
           and
-          max without (instance, topic, partition) (cordwood_group_lag_seconds)
-          - max without (instance, topic, partition) (cordwood_group_lag_seconds offset 5m) > 30
+          max without (instance) (cordwood_group_max_lag_seconds)
+          - max without (instance) (cordwood_group_max_lag_seconds offset 5m) > 30
         for: 10m
         labels:
           severity: warning
@@ -256,6 +256,17 @@ groups:
             shows its id and state. If it is Ongoing, its producer is hung and has a long timeout:
             `cordwood transaction abort ID`. If it is PrepareCommit or PrepareAbort, one of its partitions or groups
             is not writable: see `cordwood transaction describe ID` and `cordwood cluster status`.
+
+      - alert: CordwoodNearLimit
+        expr: cordwood_limit_usage_ratio > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} uses {{ $value | humanizePercentage }} of {{ $labels.limit }}
+          description: >-
+            At the limit the server refuses new producers, groups, transactional ids or connections.
+            `cordwood cluster status` shows the remedy.
 
       - alert: CordwoodCertificateEnds
         expr: cordwood_certificate_expiry_timestamp_seconds - time() < 7 * 86400

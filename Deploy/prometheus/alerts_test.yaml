@@ -31,7 +31,7 @@ tests:
         values: 1+0x39 _x4 1+0x75
       - series: cordwood_disk_state{job="cordwood", instance="two"}
         values: 0+0x39 _x4 0+0x75
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="two", group="billing", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="two", group="billing"}
         values: 0+0x39 _x4 300 0+0x74
       # Idle: no batches, no syncs.
       - series: cordwood_produce_duration_seconds_bucket{job="cordwood", instance="two", le="1"}
@@ -404,18 +404,18 @@ tests:
     interval: 1m
     input_series:
       # Its consumers have stopped; another server takes the partition over at 15 min.
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="one", group="stopped", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="stopped"}
         values: 0+60x14 stale
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="two", group="stopped", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="two", group="stopped"}
         values: _x15 900+60x20
       # Far behind, but as far as before.
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="one", group="even", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="even"}
         values: 900+0x40
       # Reads a topic again from its start.
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="one", group="replay", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="replay"}
         values: 0+0x9 90000-600x30
       # Works in batches of ten minutes.
-      - series: cordwood_group_lag_seconds{job="cordwood", instance="one", group="batches", topic="orders", partition="0"}
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="batches"}
         values: 0+60x10 0+60x10 0+60x10 0+60x10
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -425,6 +425,21 @@ tests:
         eval_time: 30m
         exp_samples:
           - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="stopped"}
+            value: 1
+
+  - name: a table stays above 80 % of its limit
+    interval: 1m
+    input_series:
+      - series: cordwood_limit_usage_ratio{job="cordwood", instance="one", limit="memory.groups"}
+        values: 0.85+0x15
+      # Idle producers are forgotten in time.
+      - series: cordwood_limit_usage_ratio{job="cordwood", instance="one", limit="memory.producers"}
+        values: 0.85+0x5 0.2+0x9
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodNearLimit", alertstate="firing", severity="warning", job="cordwood", instance="one", limit="memory.groups"}
             value: 1
 
   - name: a transaction has not ended after twenty minutes

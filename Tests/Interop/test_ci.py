@@ -158,10 +158,10 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     git.write_text('#!/bin/bash\n[ "$1" = status ] || echo first\n')
     git.chmod(0o755)
     ci("soak model repairs planted-bugs fuzz", PLANTED_BUGS="3", FUZZ_MINUTES="1")
-    assert status() == (1, ["repairs", "model"], "2 of 20 stages have passed on first")
+    assert status() == (1, ["repairs", "model"], "2 of 21 stages have passed on first")
     ci("soak model", FAIL="^check-model")
     git.write_text('#!/bin/bash\n[ "$1" = status ] || echo second\n')
-    assert status() == (1, ["repairs"], "0 of 20 stages have passed on second")
+    assert status() == (1, ["repairs"], "0 of 21 stages have passed on second")
     for line in ci("soak --status")[1][:-1]:
         (tmp_path / ".build/soak-passes" / line.split()[0]).write_text("1000000 second 1\n")
     assert status()[0] == 0

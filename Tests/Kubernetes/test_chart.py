@@ -85,9 +85,9 @@ def test_settings_may_be_nested_or_dotted_and_override_defaults():
 
 
 @pytest.mark.parametrize("memory, limit", [
-    ("1.5Gi", "384MiB"), ("0.5Gi", "128MiB"), ("4G", "953MiB"), ("1Ti", "65536MiB")])
-def test_kafka_requests_get_a_quarter_of_the_memory(memory, limit):
-    assert variables(TLS | {"resources.limits.memory": memory})["KAFKA_LIMITS_TOTAL"] == limit
+    ("1.5Gi", "1536MiB"), ("0.5Gi", "512MiB"), ("4G", "3814MiB"), ("1Ti", "1048576MiB")])
+def test_the_servers_are_told_their_memory_limit(memory, limit):
+    assert variables(TLS | {"resources.limits.memory": memory})["MEMORY_LIMIT"] == limit
 
 
 def test_passwords_inside_do_not_open_the_outside_ports_to_them():

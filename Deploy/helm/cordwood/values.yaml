@@ -50,7 +50,7 @@ storage:
   # The default is the cluster's default class.
   className: ""
 
-# A CPU limit would delay heartbeats. Kafka requests may take a quarter of the memory limit.
+# A CPU limit would delay heartbeats. The memory limit becomes the servers' memory.limit.
 resources:
   requests:
     cpu: 500m

@@ -6,4 +6,4 @@
 //
 // `AcceptPause` stops accepting while the system has no descriptors left; an extension of
 // `SocketAddress` adds IPv6 zones, which NIO's descriptions omit. `AddressBlock` is the client that
-// limits count for.
+// limits count for. `StallWatch` closes a connection that holds memory without reading.

@@ -49,9 +49,9 @@ public struct LogServices: Sendable {
         gossip: any ServerGossip, security: RelaySecurity? = nil, login: PasswordLogin? = nil,
         clock: BrokerClock = .system
     ) -> LogServices {
-        let connections = ServerConnections(security)
+        let connections = ServerConnections(security, responses: broker.memory.responses)
         let drain = ServiceDrain { connections.close() }
-        let callers = CallerTable()
+        let callers = CallerTable(memory: broker.memory)
         let guarded = GuardedBroker(broker)
         let serviceContext = ServiceContext(
             broker: guarded, settings: settings, drain: drain,
@@ -125,6 +125,9 @@ struct ServiceContext: Sendable {
     func caller(of metadata: Metadata, _ context: ServerContext) -> Caller {
         callers.caller(of: metadata, at: context.remotePeer)
     }
+
+    /// The flow of a call's responses.
+    func flow(of metadata: Metadata) -> ResponseFlow { callers.flow(of: metadata) }
 
     /// The sender of a call, as far as it decides what is traced.
     func tracer(of metadata: Metadata, _ context: ServerContext) -> SpanRecorder.Caller {

@@ -148,6 +148,13 @@ extension MetricDefinition {
         "cordwood_group_lag_seconds", .gauge,
         "Consumer group lag in time: the age of the oldest unconsumed record.", "group", "topic",
         "partition")
+    package static let groupTotalLagRecords = MetricDefinition(
+        "cordwood_group_total_lag_records", .gauge,
+        "Sum of a group's lag in the partitions that this server leads; never dropped.", "group")
+    package static let groupMaxLagSeconds = MetricDefinition(
+        "cordwood_group_max_lag_seconds", .gauge,
+        "Greatest lag in time of a group in the partitions that this server leads; never dropped.",
+        "group")
     public static let groupRebalancing = MetricDefinition(
         "cordwood_group_rebalancing", .gauge,
         "1 while a consumer group is rebalancing, otherwise 0. Reported by its coordinator.",
@@ -183,6 +190,21 @@ extension MetricDefinition {
         High watermark minus last stable offset: records not yet visible to read_committed \
         consumers. Reported by the leader, and absent while it is 0.
         """, "topic", "partition")
+
+    // MARK: Limits
+
+    package static let memoryLimit = MetricDefinition(
+        "cordwood_memory_limit_bytes", .gauge, "The value of memory.limit.")
+    package static let budgetSize = MetricDefinition(
+        "cordwood_memory_budget_bytes", .gauge, "Size of a memory budget.", "setting")
+    package static let budgetUsed = MetricDefinition(
+        "cordwood_memory_used_bytes", .gauge, "Used part of a memory budget.", "setting")
+    package static let budgetWaiters = MetricDefinition(
+        "cordwood_memory_waiters", .gauge, "Requests that wait for room in a memory budget.",
+        "setting")
+    package static let limitUsage = MetricDefinition(
+        "cordwood_limit_usage_ratio", .gauge,
+        "How full a table is that clients can grow; at 1 the server refuses new entries.", "limit")
 
     // MARK: The disk, the process and the server itself
 
@@ -261,11 +283,11 @@ extension MetricDefinition {
             segments, partitionLeader, queuedBytes, damagedPartitions, failedPartitions, repairs,
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
-            servers, clockError, groupLagRecords, groupLagSeconds, groupMembers, groupRebalancing,
-            transactions,
+            servers, clockError, groupLagRecords, groupLagSeconds, groupTotalLagRecords,
+            groupMaxLagSeconds, groupMembers, groupRebalancing, transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
-            unstableRecords, diskFree, diskSize,
-            diskState,
+            unstableRecords, memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
+            diskFree, diskSize, diskState,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,
         ] + gossip

@@ -33,7 +33,7 @@ public struct MetricPage {
 
     private let format: Format
     private let isPublic: Bool
-    private let seriesMax: Int
+    private var seriesMax: Int
     private var families: [String: Family] = [:]
     private var seriesCount = 0
     private var droppedCount = 0.0
@@ -70,6 +70,9 @@ public struct MetricPage {
         families[metric.name, default: Family(metric: metric)].lines
             .appendSample(metric.name, Self.text(of: metric.labels, labels), value)
     }
+
+    /// Raises the limit for series that must not be left out, and are added next.
+    package mutating func allow(moreSeries count: Int) { seriesMax += count }
 
     /// Adds a histogram.
     mutating func add(

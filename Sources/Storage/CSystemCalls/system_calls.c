@@ -121,8 +121,14 @@ void cordwood_trim_heap(size_t unused_max) {
     struct mallinfo2 heap = mallinfo2();
     if (cordwood_resident_memory() > heap.uordblks + heap.hblkhd + unused_max) malloc_trim(0);
 }
+
+void cordwood_map_allocations(size_t size_min) {
+    mallopt(M_MMAP_THRESHOLD, (int)size_min);
+    mallopt(M_TRIM_THRESHOLD, 2 * (int)size_min);
+}
 #else
 size_t cordwood_resident_memory(void) { return 0; }
 
 void cordwood_trim_heap(size_t unused_max) { (void)unused_max; }
+void cordwood_map_allocations(size_t size_min) { (void)size_min; }
 #endif

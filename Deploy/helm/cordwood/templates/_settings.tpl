@@ -61,7 +61,7 @@ tls.grpc.client_auth: required
 {{- $memory := .Values.resources.limits.memory -}}
 {{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
 {{- $bytes := mulf (regexFind "[0-9.]+" $memory) (get $units (regexFind "[MGT]i?" $memory)) -}}
-kafka.limits.total: {{ divf $bytes 4 $units.Mi | int | min 65536 }}MiB
+memory.limit: {{ divf $bytes $units.Mi | int }}MiB
 cluster.name: {{ print (include "cordwood.name" .) "." .Release.Namespace | trunc 64 }}
 node.rack: $(POD_ZONE)
 listen.admin.advertise: $(POD_NAME).{{ include "cordwood.headlessHost" . }}

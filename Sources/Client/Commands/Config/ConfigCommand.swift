@@ -38,7 +38,8 @@ struct ConfigCheckCommand: Verb {
     func perform(in session: Session) async throws {
         let path = file.path(in: session)
         let loader = SettingsLoader(
-            flags: options.flags, environment: session.environment, file: path)
+            flags: options.flags, environment: session.environment, file: path
+        ).owningProcess()
         var (faults, warnings) = (loader.check(), loader.warnings())
         if faults.isEmpty {
             let start = try await StartCheck(loader.load().settings)
@@ -96,7 +97,7 @@ struct ConfigShowCommand: Verb {
             flags: options.flags, environment: session.environment,
             file: dev ? nil : file.path(in: session),
             defaults: dev ? .development : Settings()
-        ).load()
+        ).owningProcess().load()
         let rows = loaded.entries
             .filter { !changed || $0.source != .defaults }
             .map { entry -> [Listing.Field] in

@@ -59,7 +59,8 @@ struct DevCommand: Verb {
         defaults.log.level = .warning
         if servers > 1 { defaults.gossip.profile = .local }
         var loader = SettingsLoader(
-            flags: options.flags, environment: session.environment, defaults: defaults)
+            flags: options.flags, environment: session.environment, defaults: defaults
+        ).owningProcess(serverCount: servers)
         let certificates =
             tls ? try await DevCertificates.prepare(for: &loader, in: session) : nil
         let settings = try loader.load().settings

@@ -35,7 +35,8 @@ struct ServeCommand: Verb {
         var flags = options.flags
         if insecureAllowPlaintext { flags["insecure_allow_plaintext"] = "true" }
         return SettingsLoader(
-            flags: flags, environment: session.environment, file: file.path(in: session))
+            flags: flags, environment: session.environment, file: file.path(in: session)
+        ).owningProcess()
     }
 
     func perform(in session: Session) async throws {

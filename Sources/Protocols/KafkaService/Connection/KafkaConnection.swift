@@ -3,6 +3,7 @@
 internal import AccessCore
 internal import BrokerRuntime
 internal import ClusterCore
+internal import CommitLog
 internal import DequeModule
 internal import Encryption
 internal import Faults
@@ -34,7 +35,6 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     let handlers: RequestHandlers
     let settings: KafkaSettings
-    let budget: ServerBudget
     let logger: Logger
     let registry: ConnectionRegistry
     /// The connection as the coordinators of transactions know it.
@@ -44,20 +44,18 @@ final class KafkaConnection: ChannelDuplexHandler {
     private(set) var received = ByteBuffer()
     private var underWay: Deque<UnderWay> = []
     private var nextID: UInt64 = 0
-    /// Received bytes of unanswered requests, which also count in the budget.
-    private var bytesHeld = 0
-    /// Bytes reserved in the budget for the rest of the incoming request.
-    ///
-    /// Reserving whole requests keeps connections from blocking each other with partial ones.
-    private var bytesForeseen = 0
+    /// The bytes of unanswered requests.
+    private let intake: Intake
+    /// The budget of responses, and the size that fetches get of it.
+    let responses: MemoryBudget
+    private(set) var pace = ResponsePace()
     /// Whether a produce request that is only partly queued blocks the following requests.
     var isHeldByRequest = false
     private var readIsHeld = false
-    private var waitsForBudget = false
     /// The minimum rate at which a request must arrive.
     private static let bytesPerSecondMin = 32 << 10
-    /// The size of requests and responses that is always allowed, even over the server's budget.
-    private static let bytesFree = 64 << 10
+    /// The size up to which responses without records are not counted.
+    private static let bytesFree = 16 << 10
 
     /// The login of the client, which comes before all other requests.
     var login: Login
@@ -128,17 +126,20 @@ final class KafkaConnection: ChannelDuplexHandler {
         /// The code of the error in one of its partitions; one of the server's before its client's.
         var error: String?
         var answer: AnswerBytes?
+        /// The records in the answer, whose memory is claimed as long as they live.
+        var batches: [FetchedBatches] = []
         /// The time to call `expire`, in seconds of the registry's clock.
         var deadline: Int64
         var expire: (@Sendable () -> Void)?
     }
 
     init(
-        handlers: RequestHandlers, budget: ServerBudget, registry: ConnectionRegistry
+        handlers: RequestHandlers, budget: MemoryBudget, registry: ConnectionRegistry
     ) {
         self.handlers = handlers
         settings = handlers.settings
-        self.budget = budget
+        intake = Intake(in: budget)
+        responses = handlers.broker.memory.responses
         self.registry = registry
         logger = handlers.logger
         identity = handlers.broker.acceptConnection()
@@ -191,9 +192,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         fetches = [:]
         joining?.cancel()
         joining = nil
-        budget.giveBack(bytesHeld + bytesForeseen)
-        bytesHeld = 0
-        bytesForeseen = 0
+        intake.close()
         underWay = []
         // Pending callbacks may keep this object alive, so release its memory.
         received = ByteBuffer()
@@ -216,10 +215,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         var bytes = unwrapInboundIn(data)
         let size = bytes.readableBytes
         client?.received(size)
-        let foreseen = min(size, bytesForeseen)
-        bytesHeld += size
-        bytesForeseen -= foreseen
-        budget.take(size - foreseen)
+        intake.add(size)
         if received.readableBytes == 0 {
             received = bytes
         } else {
@@ -249,19 +245,16 @@ final class KafkaConnection: ChannelDuplexHandler {
         if isClosing || isDraining || waitsForQuota > 0 { return true }
         // Over the connection's limit, stop reading while a request is under way or a whole one is
         // waiting. A single larger request must still be read to its end.
-        if bytesHeld > settings.connectionBytesMax, !underWay.isEmpty || hasWholeFrame {
+        if intake.held > settings.connectionBytesMax, !underWay.isEmpty || hasWholeFrame {
             return true
         }
-        // Small requests ignore the budget, and a reserved request is read to its end.
-        if bytesHeld <= Self.bytesFree || bytesForeseen > 0 { return false }
-        guard !waitsForBudget, let context else { return true }
-        let me = NIOLoopBound(self, eventLoop: context.eventLoop)
-        let loop = context.eventLoop
+        guard let context else { return true }
         let missing = bytesMissing
-        let hasRoom = budget.take(foreseen: missing) { loop.execute { me.value.roomCame() } }
-        if hasRoom { bytesForeseen = missing }
-        waitsForBudget = !hasRoom
-        return !hasRoom
+        return !intake.mayRead(
+            partial: missing > 0 ? received.readableBytes : 0, missing: missing,
+            orCall: { [me = NIOLoopBound(self, eventLoop: context.eventLoop)] in
+                me.eventLoop.execute { me.value.roomCame() }
+            })
     }
 
     /// Takes nothing more from the client for a time, since it has used too much of a quota.
@@ -285,7 +278,9 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     private func roomCame() {
-        waitsForBudget = false
+        // The client could send nothing meanwhile.
+        lastActivity = registry.seconds
+        if frameBegan != nil { frameBegan = registry.seconds }
         goOn()
     }
 
@@ -423,10 +418,10 @@ final class KafkaConnection: ChannelDuplexHandler {
         underWay[place].trace.links = links
     }
 
-    /// Notes for how long a request has waited for records.
-    func note(_ id: UInt64, waited nanoseconds: Int64) {
+    /// Notes the records that a fetch has found, and for how long it has waited for them.
+    func note(_ id: UInt64, found batches: [FetchedBatches], waited nanoseconds: Int64) {
         guard let place = index(of: id) else { return }
-        underWay[place].waited = nanoseconds
+        (underWay[place].batches, underWay[place].waited) = (batches, nanoseconds)
     }
 
     // MARK: Answers
@@ -448,13 +443,12 @@ final class KafkaConnection: ChannelDuplexHandler {
         var isSent = false
         while let first = underWay.first, let answer = first.answer {
             underWay.removeFirst()
-            bytesHeld -= first.bytes
             // The socket may not have been read meanwhile, so restart the timeout for receiving.
             if frameBegan != nil { frameBegan = registry.seconds }
-            budget.giveBack(first.bytes)
+            intake.remove(first.bytes)
             switch answer {
             case .buffers(let buffers):
-                write(buffers)
+                write(buffers, of: first.batches)
                 isSent = true
             case .nothing: break
             case .close(let reason):
@@ -502,21 +496,23 @@ final class KafkaConnection: ChannelDuplexHandler {
         return kind
     }
 
-    /// Writes a response; a large one counts in the budget until the socket has taken it.
-    private func write(_ buffers: [ByteBuffer]) {
+    /// Writes a response; its records, or a large one, count until the socket has taken it.
+    private func write(_ buffers: [ByteBuffer], of batches: [FetchedBatches] = []) {
         guard let context else { return }
         let plainSize = buffers.reduce(0) { $0 + $1.readableBytes }
         client?.sent(plainSize)
         let isCut = isEncrypted && plainSize > PieceQueue.pieceSize || !pieces.isEmpty
         // The channel holds encrypted bytes as well, up to its high water mark and one piece.
         let encryptedMax = KafkaListener.waterMark.high + PieceQueue.pieceSize
-        let size = plainSize + (isCut ? min(plainSize, encryptedMax) : 0)
+        let size = (batches.isEmpty ? plainSize : 0) + (isCut ? min(plainSize, encryptedMax) : 0)
         var promise: EventLoopPromise<Void>?
-        if size > Self.bytesFree {
-            let budget = budget
-            budget.take(size)
-            let written = context.eventLoop.makePromise(of: Void.self)
-            written.futureResult.whenComplete { _ in budget.giveBack(size) }
+        if size > Self.bytesFree || !batches.isEmpty {
+            if size > 0 { responses.take(size) }
+            let (written, start) = (context.eventLoop.makePromise(of: Void.self), Moment.now)
+            written.futureResult.assumeIsolated().whenComplete { [self] _ in
+                withExtendedLifetime(batches) { responses.giveBack(size) }
+                pace.note(plainSize, sentIn: .now - start)
+            }
             promise = written
         }
         if isCut { return pieces.add(buffers, promise: promise) }
@@ -615,7 +611,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         }
         let now = registry.seconds
         for request in underWay where now >= request.deadline { request.expire?() }
-        guard waitsForQuota == 0 else { return }
+        guard waitsForQuota == 0, !intake.isWaiting else { return }
         let idle = now - lastActivity
         // The base timeout, plus the time that the received bytes take at the minimum rate.
         let patience =
@@ -624,8 +620,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             close(
                 because: """
                     incomplete request after \(now - frameBegan) s: received \
-                    \(received.readableBytes) \
-                    bytes\(waitsForBudget ? ", and request memory is exhausted" : "")
+                    \(received.readableBytes) bytes
                     """)
         } else if !hasAsked, idle > settings.requestTimeMax / 1000 {
             close(because: "no request within \(settings.requestTimeMax) ms of connecting")

@@ -19,7 +19,7 @@ extension FetchCall {
     /// Visits a row: returns whether its partition may have records to read, or sets its error.
     func examine(_ row: inout FetchRow, at place: Int) -> Bool {
         (row.batches, row.preferredReplica) = (nil, nil)
-        (row.isPassedOver, row.isIdle) = (false, false)
+        (row.isPassedOver, row.isIdle, row.shortage) = (false, false, 0)
         guard let partition = row.partition else { return false }
         var state = partition.readState
         let role = state.isLeading ? .leader : connection.handlers.role(in: partition)

@@ -14,7 +14,7 @@ internal import Records
 /// ```
 /// look ──enough, failed or late──▶ answer
 ///   │ ▲
-///   ▼ │ records came, or the wait is over
+///   ▼ │ records or memory came, or the wait is over
 ///  wait
 /// ```
 ///
@@ -24,8 +24,10 @@ internal import Records
 ///
 /// Owned by the connection's event loop.
 final class FetchCall {
-    /// The room that a response always has, even when the server's budget is used up.
-    private static let bytesFree = 64 << 10
+    /// The longest wait for memory, after which a response has only the records that fit.
+    ///
+    /// It is below the timeouts of clients. Those that have stopped reading then leave the queue for good.
+    private static let memoryWaitMax = TimeAmount.seconds(5)
 
     let answer: Answer
     let version: Int16
@@ -45,6 +47,10 @@ final class FetchCall {
     private var isAnswered = false
     private let waitMilliseconds: Int64
     private var waitStart: Moment?
+    /// The place in the queue for memory.
+    private var ticket: MemoryBudget.Ticket?
+    private var memoryTimer: Scheduled<Void>?
+    private var mayWaitForMemory = true
     /// Nanoseconds in which the call has waited for records.
     private(set) var waited: Int64 = 0
 
@@ -82,12 +88,16 @@ final class FetchCall {
 
     /// Reads records, then answers or waits.
     func look() {
+        if ticket == nil { look(with: Reservation(in: connection.responses)) }
+    }
+
+    private func look(with memory: Reservation) {
         guard !isAnswered else { return }
         if let start = waitStart.take() { waited += .now - start }
         checkAccess()
         session.collectChanges()
-        // Use only what the budget has left, since responses to slow clients count in it.
-        let room = min(bytesMax, max(Self.bytesFree, connection.budget.bytesLeft))
+        let room = min(bytesMax, connection.pace.size(in: connection.responses))
+        let source = memory.claiming(SocketMemory.source)
         var left = room
         var slow: [Int] = []
         for place in session.due where examine(&session.rows[place], at: place) {
@@ -95,13 +105,14 @@ final class FetchCall {
                 session.rows[place].isPassedOver = true
                 continue
             }
-            guard slow.isEmpty, let found = readCached(place, left: left) else {
+            guard slow.isEmpty, let found = readCached(place, left: left, into: source) else {
                 slow.append(place)
                 continue
             }
-            session.rows[place].take(found, left: &left, isFirst: left == room)
+            session.rows[place].take(found, in: memory, left: &left, isFirst: left == room)
         }
-        if slow.isEmpty { decide() } else { readOnThread(slow, left: left, isFirst: left == room) }
+        guard !slow.isEmpty else { return decide() }
+        readOnThread(slow, in: memory, left: left, isFirst: left == room)
     }
 
     /// Asks for the right to read again if the access rules have changed since.
@@ -117,33 +128,26 @@ final class FetchCall {
         }
     }
 
-    private func readCached(_ place: Int, left: Int) -> FetchedBatches? {
+    private func readCached(_ place: Int, left: Int, into source: @escaping BatchMemory.Source)
+        -> FetchedBatches?
+    {
         let item = session.rows[place].item
         do throws(Fault) {
             return try session.rows[place].partition?.readStored(
                 from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
-                mayBlock: false,
-                into: SocketMemory.source)
+                mayBlock: false, into: source)
         } catch {
             // The reader thread repeats the read and reports the error.
             return nil
         }
     }
 
-    private func readOnThread(_ places: [Int], left: Int, isFirst: Bool) {
+    private func readOnThread(_ places: [Int], in memory: Reservation, left: Int, isFirst: Bool) {
         let asked = places.map { session.rows[$0] }
         let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
-        let budget = self.connection.budget
         let isQueued = asked.first?.partition?.onReaderThread {
-            // Reserve the bytes before reading, or several waiting fetches would count the same
-            // free room.
-            let room = budget.take(upTo: left, atLeast: min(left, Self.bytesFree))
-            let read = Self.read(asked, left: room, isFirst: isFirst)
-            loop.execute {
-                // Release the reservation last: a large response now counts in the budget itself.
-                defer { budget.giveBack(room) }
-                connection.value.fetches[id]?.take(read, at: places)
-            }
+            let read = Self.read(asked, in: memory, left: left, isFirst: isFirst)
+            loop.execute { connection.value.fetches[id]?.take(read, at: places) }
         }
         guard isQueued == true else {
             for place in places { session.rows[place].errorCode = .notLeaderOrFollower }
@@ -151,7 +155,9 @@ final class FetchCall {
         }
     }
 
-    private static func read(_ rows: [FetchRow], left: Int, isFirst: Bool) -> [FetchRow] {
+    private static func read(_ rows: [FetchRow], in memory: Reservation, left: Int, isFirst: Bool)
+        -> [FetchRow]
+    {
         var rows = rows
         var isFirst = isFirst
         var left = left
@@ -166,9 +172,9 @@ final class FetchCall {
                 let found = try partition.readStored(
                     from: Offset(item.offset), bytesMax: min(item.bytesMax, left),
                     isolation: rows[number].isolation, mayBlock: true,
-                    into: SocketMemory.source)
+                    into: memory.claiming(SocketMemory.source))
                 guard let found else { continue }
-                rows[number].take(found, left: &left, isFirst: isFirst)
+                rows[number].take(found, in: memory, left: &left, isFirst: isFirst)
                 isFirst = isFirst && found.isEmpty
             } catch {
                 rows[number].fail(error)
@@ -178,7 +184,7 @@ final class FetchCall {
     }
 
     private func take(_ read: [FetchRow], at places: [Int]) {
-        guard !isAnswered else { return }
+        guard !isAnswered, ticket == nil else { return }
         // A look in between may have withdrawn the right to read.
         for (row, place) in zip(read, places) where session.rows[place].partition != nil {
             session.rows[place] = row
@@ -188,15 +194,18 @@ final class FetchCall {
     }
 
     private func decide() {
-        var found = 0
+        var (found, shortage) = (0, 0)
         var isFinal = isLate || session.isEmpty
         for place in session.due {
             // The end of a confirmation continues the call.
             guard session.rows[place].confirmation != .underWay else { return }
+            // Only the first partition with records is waited for; the others get their turns later.
+            if found == 0, shortage == 0 { shortage = session.rows[place].shortage }
             found += session.rows[place].byteCount
             // If the response is full, waiting would add nothing.
             if session.rows[place].isRedirected || session.rows[place].hasMore { isFinal = true }
         }
+        if shortage > 0, mayWaitForMemory { return wait(forMemory: shortage) }
         if isFinal || found >= bytesMin { finish() } else { wait() }
     }
 
@@ -215,18 +224,51 @@ final class FetchCall {
         session.changes.wait { loop.execute { connection.value.fetches[id]?.look() } }
     }
 
+    private func wait(forMemory bytes: Int) {
+        session.rest()
+        let (loop, bound, id, budget) = (
+            answer.loop, answer.connection, answer.id, connection.responses
+        )
+        if memoryTimer == nil {
+            memoryTimer = loop.scheduleTask(in: Self.memoryWaitMax) {
+                bound.value.fetches[id]?.endMemoryWait()
+            }
+        }
+        let resume: @Sendable () -> Void = {
+            let memory = Reservation(in: budget, credit: bytes)
+            loop.execute {
+                guard let call = bound.value.fetches[id] else { return }
+                call.ticket = nil
+                call.look(with: memory)
+            }
+        }
+        ticket = budget.take(bytes, orWait: resume)
+        if ticket == nil { resume() }
+    }
+
     private func endWait() {
         isLate = true
         look()
     }
 
     /// Ends the wait; the response contains the records found so far.
-    func expire() { endWait() }
+    func expire() {
+        isLate = true
+        endMemoryWait()
+    }
+
+    private func endMemoryWait() {
+        mayWaitForMemory = false
+        ticket.take().map(connection.responses.cancel)
+        look()
+    }
 
     /// Cancels the fetch after the client has disconnected.
     func cancel() {
         isAnswered = true
         timer?.cancel()
+        memoryTimer?.cancel()
+        ticket.take().map(connection.responses.cancel)
     }
 
     private func finish() {

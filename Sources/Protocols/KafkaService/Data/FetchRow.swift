@@ -45,6 +45,8 @@ struct FetchRow: Sendable {
     var isIdle = false
     /// Whether records were left out because the response is full.
     var isPassedOver = false
+    /// The memory that was refused for the records, in bytes; 0 if none was.
+    var shortage = 0
     /// The server from which the client should read instead; `nil` for this one.
     var preferredReplica: Int32?
     /// Whether the other replicas have confirmed that this server leads the partition.
@@ -89,8 +91,11 @@ struct FetchRow: Sendable {
     }
 
     /// Adds batches if they fit into the response; the first ones are added whatever their size.
-    mutating func take(_ found: FetchedBatches, left: inout Int, isFirst: Bool) {
-        guard isFirst || found.byteCount <= left else {
+    mutating func take(
+        _ found: FetchedBatches, in memory: Reservation, left: inout Int, isFirst: Bool
+    ) {
+        shortage = found.isEmpty ? memory.takeShortage() : 0
+        guard shortage == 0, isFirst || found.byteCount <= left else {
             isPassedOver = true
             return
         }

@@ -48,6 +48,7 @@ extension RequestHandlers {
             // Producers retry after this code; others make them look up a coordinator or fail.
             switch error.code {
             case .accessDenied: response.errorCode = .clusterAuthorizationFailed
+            case .overloaded where broker.refusesProducers: response.errorCode = .policyViolation
             case .diskFull, .overloaded, .notLeader, .unreachable, .deadlineExceeded:
                 response.errorCode = .coordinatorLoadInProgress
             default: response.errorCode = KafkaErrorCode(error)

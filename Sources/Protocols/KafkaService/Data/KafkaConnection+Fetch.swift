@@ -87,7 +87,6 @@ extension KafkaConnection {
             rows.compactMap { row in
                 row.fault.map { Refused(place: Self.place(of: row), fault: $0) }
             }, in: .fetch, call.answer.id)
-        note(call.answer.id, waited: call.waited)
         let wait = handlers.broker.usage.add(
             rows.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
         var response = FetchResponse()
@@ -113,6 +112,7 @@ extension KafkaConnection {
         if call.version >= 16, rows.contains(where: { $0.errorCode == .notLeaderOrFollower }) {
             response.nameLeaders(LeaderHints(self), of: rows)
         }
+        note(call.answer.id, found: batches, waited: call.waited)
         call.answer.send(response, .fetch, call.version, filling: batches)
         pause(milliseconds: wait)
     }

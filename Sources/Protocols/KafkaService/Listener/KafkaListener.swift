@@ -12,8 +12,8 @@ public final class KafkaListener: Sendable {
     /// The bound port.
     public let port: Int
 
-    /// The budget that all connections share.
-    let budget: ServerBudget
+    /// The budget for the requests of all connections.
+    let budget: MemoryBudget
     private let channel: any Channel
     private let loops: [Loop]
     private let handlers: Handlers
@@ -54,7 +54,9 @@ public final class KafkaListener: Sendable {
             shared
                 ?? RequestHandlers(
                     broker: broker, settings: settings, logger: logger, credentials: credentials))
-        let budget = sibling?.budget ?? ServerBudget(bytesMax: settings.serverBytesMax)
+        let budget = sibling?.budget ?? MemoryBudget(limit: settings.serverBytesMax)
+        let memory = broker.memory
+        memory.kafkaRequests = budget
         var loops: [Loop] = []
         for loop in group.makeIterator() {
             loops.append(
@@ -72,7 +74,7 @@ public final class KafkaListener: Sendable {
                 AcceptPause.add(to: listener, logger: logger).flatMap { guardListener(listener) }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.recvAllocator, value: receiving)
+            .childChannelOption(.recvAllocator, value: receiving(within: budget))
             .childChannelOption(
                 .writeBufferWaterMark, value: .init(low: waterMark.low, high: waterMark.high)
             )
@@ -82,7 +84,10 @@ public final class KafkaListener: Sendable {
                     guard let loop = all.first(where: { $0.loop === channel.eventLoop }) else {
                         preconditionFailure("a connection is on a loop of the group")
                     }
-                    try channel.pipeline.syncOperations.addHandler(
+                    try channel.pipeline.syncOperations.addHandlers(
+                        StallWatch(limit: memory.settings.stallMax, logger: logger) {
+                            memory.responses.waitingCount > 0
+                        },
                         KafkaConnection(
                             handlers: handlers.current.withLock { $0 }, budget: budget,
                             registry: loop.registry.value))
@@ -105,8 +110,13 @@ public final class KafkaListener: Sendable {
     static let waterMark = (low: 256 << 10, high: 1 << 20)
 
     /// Adapts the size of each read to the traffic, so idle connections use little memory.
-    private static let receiving = AdaptiveRecvByteBufferAllocator(
-        minimum: 512, initial: 2048, maximum: 256 << 10)
+    ///
+    /// Each busy connection keeps four buffers of that size, which no budget counts.
+    private static func receiving(within budget: MemoryBudget) -> AdaptiveRecvByteBufferAllocator {
+        AdaptiveRecvByteBufferAllocator(
+            minimum: 512, initial: 2048, maximum: min(max(budget.limit / 2048, 16 << 10), 256 << 10)
+        )
+    }
 
     private var isDrained: Bool {
         get async {
@@ -120,7 +130,7 @@ public final class KafkaListener: Sendable {
     }
 
     private init(
-        channel: any Channel, port: Int, budget: ServerBudget, loops: [Loop], handlers: Handlers
+        channel: any Channel, port: Int, budget: MemoryBudget, loops: [Loop], handlers: Handlers
     ) {
         self.budget = budget
         self.channel = channel

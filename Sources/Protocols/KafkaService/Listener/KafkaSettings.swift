@@ -32,7 +32,7 @@ public struct KafkaSettings: Sendable {
     public var fetchWaitMax: Int64 = 60_000
     /// The limit for requests under way on one connection, in bytes; above it reading pauses.
     public var connectionBytesMax = 16 << 20
-    /// The limit for requests and responses under way on all connections, in bytes.
+    /// The limit for requests under way on all connections, in bytes.
     public var serverBytesMax = 512 << 20
     /// The time after which a connection without requests is closed, in milliseconds.
     public var idleMax: Int64 = 600_000

@@ -51,55 +51,137 @@ public nonisolated struct Cordwood_V1_GetFiguresResponse: Sendable {
 }
 
 /// The figures of a server. Counts begin with the server's start, so rates are differences of two calls.
-public nonisolated struct Cordwood_V1_ServerFigures: Sendable {
+public nonisolated struct Cordwood_V1_ServerFigures: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// The server's number, from 1.
-  public var server: Int32 = 0
+  public var server: Int32 {
+    get {_storage._server}
+    set {_uniqueStorage()._server = newValue}
+  }
 
   /// The server's name.
-  public var name: String = String()
+  public var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
   /// The server's time, in milliseconds since the Unix epoch.
-  public var timeMs: Int64 = 0
+  public var timeMs: Int64 {
+    get {_storage._timeMs}
+    set {_uniqueStorage()._timeMs = newValue}
+  }
 
   /// The time since the server started, in milliseconds.
-  public var uptimeMs: Int64 = 0
+  public var uptimeMs: Int64 {
+    get {_storage._uptimeMs}
+    set {_uniqueStorage()._uptimeMs = newValue}
+  }
 
   /// The number of requests that were answered, over all protocols.
-  public var requests: UInt64 = 0
+  public var requests: UInt64 {
+    get {_storage._requests}
+    set {_uniqueStorage()._requests = newValue}
+  }
 
   /// The number of those that failed.
-  public var failedRequests: UInt64 = 0
+  public var failedRequests: UInt64 {
+    get {_storage._failedRequests}
+    set {_uniqueStorage()._failedRequests = newValue}
+  }
 
   /// The number of open connections of clients.
-  public var connections: Int32 = 0
+  public var connections: Int32 {
+    get {_storage._connections}
+    set {_uniqueStorage()._connections = newValue}
+  }
 
   /// The memory that the process uses, in bytes.
-  public var memoryBytes: UInt64 = 0
+  public var memoryBytes: UInt64 {
+    get {_storage._memoryBytes}
+    set {_uniqueStorage()._memoryBytes = newValue}
+  }
 
   /// The processor time that the process has used, in milliseconds.
-  public var cpuMs: UInt64 = 0
+  public var cpuMs: UInt64 {
+    get {_storage._cpuMs}
+    set {_uniqueStorage()._cpuMs = newValue}
+  }
 
   /// The state of the disk: "ok", "low" or "full".
-  public var disk: String = String()
+  public var disk: String {
+    get {_storage._disk}
+    set {_uniqueStorage()._disk = newValue}
+  }
 
   /// The free bytes of the disk.
-  public var diskFreeBytes: UInt64 = 0
+  public var diskFreeBytes: UInt64 {
+    get {_storage._diskFreeBytes}
+    set {_uniqueStorage()._diskFreeBytes = newValue}
+  }
 
   /// The size of the disk in bytes. 0 if it is unknown.
-  public var diskTotalBytes: UInt64 = 0
+  public var diskTotalBytes: UInt64 {
+    get {_storage._diskTotalBytes}
+    set {_uniqueStorage()._diskTotalBytes = newValue}
+  }
 
   /// How long things took.
-  public var durations: [Cordwood_V1_Durations] = []
+  public var durations: [Cordwood_V1_Durations] {
+    get {_storage._durations}
+    set {_uniqueStorage()._durations = newValue}
+  }
 
   /// The topics with a partition that the server leads, sorted by name.
-  public var topics: [Cordwood_V1_TopicFigures] = []
+  public var topics: [Cordwood_V1_TopicFigures] {
+    get {_storage._topics}
+    set {_uniqueStorage()._topics = newValue}
+  }
 
   /// The lag of consumer groups in the partitions that the server leads, sorted by group and topic.
-  public var groups: [Cordwood_V1_GroupLag] = []
+  public var groups: [Cordwood_V1_GroupLag] {
+    get {_storage._groups}
+    set {_uniqueStorage()._groups = newValue}
+  }
+
+  /// The setting memory.limit, in bytes. 0 if the server has no limit.
+  public var memoryLimitBytes: UInt64 {
+    get {_storage._memoryLimitBytes}
+    set {_uniqueStorage()._memoryLimitBytes = newValue}
+  }
+
+  /// The parts of that limit whose use is counted.
+  public var budgets: [Cordwood_V1_MemoryBudget] {
+    get {_storage._budgets}
+    set {_uniqueStorage()._budgets = newValue}
+  }
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
+}
+
+/// A part of a server's memory.
+public nonisolated struct Cordwood_V1_MemoryBudget: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The setting that sizes it, such as "memory.responses".
+  public var setting: String = String()
+
+  /// Its size, in bytes.
+  public var sizeBytes: UInt64 = 0
+
+  /// The bytes in use.
+  public var usedBytes: UInt64 = 0
+
+  /// The number of requests that wait for room.
+  public var waiting: Int32 = 0
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -527,7 +609,185 @@ nonisolated extension Cordwood_V1_GetFiguresResponse: SwiftProtobuf.Message, Swi
 
 nonisolated extension Cordwood_V1_ServerFigures: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ServerFigures"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}server\0\u{1}name\0\u{3}time_ms\0\u{3}uptime_ms\0\u{1}requests\0\u{3}failed_requests\0\u{1}connections\0\u{3}memory_bytes\0\u{3}cpu_ms\0\u{1}disk\0\u{3}disk_free_bytes\0\u{3}disk_total_bytes\0\u{1}durations\0\u{1}topics\0\u{1}groups\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}server\0\u{1}name\0\u{3}time_ms\0\u{3}uptime_ms\0\u{1}requests\0\u{3}failed_requests\0\u{1}connections\0\u{3}memory_bytes\0\u{3}cpu_ms\0\u{1}disk\0\u{3}disk_free_bytes\0\u{3}disk_total_bytes\0\u{1}durations\0\u{1}topics\0\u{1}groups\0\u{3}memory_limit_bytes\0\u{1}budgets\0")
+
+  fileprivate class _StorageClass {
+    var _server: Int32 = 0
+    var _name: String = String()
+    var _timeMs: Int64 = 0
+    var _uptimeMs: Int64 = 0
+    var _requests: UInt64 = 0
+    var _failedRequests: UInt64 = 0
+    var _connections: Int32 = 0
+    var _memoryBytes: UInt64 = 0
+    var _cpuMs: UInt64 = 0
+    var _disk: String = String()
+    var _diskFreeBytes: UInt64 = 0
+    var _diskTotalBytes: UInt64 = 0
+    var _durations: [Cordwood_V1_Durations] = []
+    var _topics: [Cordwood_V1_TopicFigures] = []
+    var _groups: [Cordwood_V1_GroupLag] = []
+    var _memoryLimitBytes: UInt64 = 0
+    var _budgets: [Cordwood_V1_MemoryBudget] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _server = source._server
+      _name = source._name
+      _timeMs = source._timeMs
+      _uptimeMs = source._uptimeMs
+      _requests = source._requests
+      _failedRequests = source._failedRequests
+      _connections = source._connections
+      _memoryBytes = source._memoryBytes
+      _cpuMs = source._cpuMs
+      _disk = source._disk
+      _diskFreeBytes = source._diskFreeBytes
+      _diskTotalBytes = source._diskTotalBytes
+      _durations = source._durations
+      _topics = source._topics
+      _groups = source._groups
+      _memoryLimitBytes = source._memoryLimitBytes
+      _budgets = source._budgets
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularInt32Field(value: &_storage._server) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 3: try { try decoder.decodeSingularInt64Field(value: &_storage._timeMs) }()
+        case 4: try { try decoder.decodeSingularInt64Field(value: &_storage._uptimeMs) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._requests) }()
+        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._failedRequests) }()
+        case 7: try { try decoder.decodeSingularInt32Field(value: &_storage._connections) }()
+        case 8: try { try decoder.decodeSingularUInt64Field(value: &_storage._memoryBytes) }()
+        case 9: try { try decoder.decodeSingularUInt64Field(value: &_storage._cpuMs) }()
+        case 10: try { try decoder.decodeSingularStringField(value: &_storage._disk) }()
+        case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._diskFreeBytes) }()
+        case 12: try { try decoder.decodeSingularUInt64Field(value: &_storage._diskTotalBytes) }()
+        case 13: try { try decoder.decodeRepeatedMessageField(value: &_storage._durations) }()
+        case 14: try { try decoder.decodeRepeatedMessageField(value: &_storage._topics) }()
+        case 15: try { try decoder.decodeRepeatedMessageField(value: &_storage._groups) }()
+        case 16: try { try decoder.decodeSingularUInt64Field(value: &_storage._memoryLimitBytes) }()
+        case 17: try { try decoder.decodeRepeatedMessageField(value: &_storage._budgets) }()
+        default: break
+        }
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      if _storage._server != 0 {
+        try visitor.visitSingularInt32Field(value: _storage._server, fieldNumber: 1)
+      }
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 2)
+      }
+      if _storage._timeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._timeMs, fieldNumber: 3)
+      }
+      if _storage._uptimeMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._uptimeMs, fieldNumber: 4)
+      }
+      if _storage._requests != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._requests, fieldNumber: 5)
+      }
+      if _storage._failedRequests != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._failedRequests, fieldNumber: 6)
+      }
+      if _storage._connections != 0 {
+        try visitor.visitSingularInt32Field(value: _storage._connections, fieldNumber: 7)
+      }
+      if _storage._memoryBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._memoryBytes, fieldNumber: 8)
+      }
+      if _storage._cpuMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._cpuMs, fieldNumber: 9)
+      }
+      if !_storage._disk.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._disk, fieldNumber: 10)
+      }
+      if _storage._diskFreeBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._diskFreeBytes, fieldNumber: 11)
+      }
+      if _storage._diskTotalBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._diskTotalBytes, fieldNumber: 12)
+      }
+      if !_storage._durations.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._durations, fieldNumber: 13)
+      }
+      if !_storage._topics.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._topics, fieldNumber: 14)
+      }
+      if !_storage._groups.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._groups, fieldNumber: 15)
+      }
+      if _storage._memoryLimitBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._memoryLimitBytes, fieldNumber: 16)
+      }
+      if !_storage._budgets.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._budgets, fieldNumber: 17)
+      }
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ServerFigures, rhs: Cordwood_V1_ServerFigures) -> Bool {
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._server != rhs_storage._server {return false}
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._timeMs != rhs_storage._timeMs {return false}
+        if _storage._uptimeMs != rhs_storage._uptimeMs {return false}
+        if _storage._requests != rhs_storage._requests {return false}
+        if _storage._failedRequests != rhs_storage._failedRequests {return false}
+        if _storage._connections != rhs_storage._connections {return false}
+        if _storage._memoryBytes != rhs_storage._memoryBytes {return false}
+        if _storage._cpuMs != rhs_storage._cpuMs {return false}
+        if _storage._disk != rhs_storage._disk {return false}
+        if _storage._diskFreeBytes != rhs_storage._diskFreeBytes {return false}
+        if _storage._diskTotalBytes != rhs_storage._diskTotalBytes {return false}
+        if _storage._durations != rhs_storage._durations {return false}
+        if _storage._topics != rhs_storage._topics {return false}
+        if _storage._groups != rhs_storage._groups {return false}
+        if _storage._memoryLimitBytes != rhs_storage._memoryLimitBytes {return false}
+        if _storage._budgets != rhs_storage._budgets {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MemoryBudget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MemoryBudget"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}setting\0\u{3}size_bytes\0\u{3}used_bytes\0\u{1}waiting\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -535,91 +795,36 @@ nonisolated extension Cordwood_V1_ServerFigures: SwiftProtobuf.Message, SwiftPro
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt32Field(value: &self.server) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.uptimeMs) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.requests) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.failedRequests) }()
-      case 7: try { try decoder.decodeSingularInt32Field(value: &self.connections) }()
-      case 8: try { try decoder.decodeSingularUInt64Field(value: &self.memoryBytes) }()
-      case 9: try { try decoder.decodeSingularUInt64Field(value: &self.cpuMs) }()
-      case 10: try { try decoder.decodeSingularStringField(value: &self.disk) }()
-      case 11: try { try decoder.decodeSingularUInt64Field(value: &self.diskFreeBytes) }()
-      case 12: try { try decoder.decodeSingularUInt64Field(value: &self.diskTotalBytes) }()
-      case 13: try { try decoder.decodeRepeatedMessageField(value: &self.durations) }()
-      case 14: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
-      case 15: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
+      case 1: try { try decoder.decodeSingularStringField(value: &self.setting) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.sizeBytes) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.usedBytes) }()
+      case 4: try { try decoder.decodeSingularInt32Field(value: &self.waiting) }()
       default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.server != 0 {
-      try visitor.visitSingularInt32Field(value: self.server, fieldNumber: 1)
+    if !self.setting.isEmpty {
+      try visitor.visitSingularStringField(value: self.setting, fieldNumber: 1)
     }
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
+    if self.sizeBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sizeBytes, fieldNumber: 2)
     }
-    if self.timeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 3)
+    if self.usedBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.usedBytes, fieldNumber: 3)
     }
-    if self.uptimeMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.uptimeMs, fieldNumber: 4)
-    }
-    if self.requests != 0 {
-      try visitor.visitSingularUInt64Field(value: self.requests, fieldNumber: 5)
-    }
-    if self.failedRequests != 0 {
-      try visitor.visitSingularUInt64Field(value: self.failedRequests, fieldNumber: 6)
-    }
-    if self.connections != 0 {
-      try visitor.visitSingularInt32Field(value: self.connections, fieldNumber: 7)
-    }
-    if self.memoryBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.memoryBytes, fieldNumber: 8)
-    }
-    if self.cpuMs != 0 {
-      try visitor.visitSingularUInt64Field(value: self.cpuMs, fieldNumber: 9)
-    }
-    if !self.disk.isEmpty {
-      try visitor.visitSingularStringField(value: self.disk, fieldNumber: 10)
-    }
-    if self.diskFreeBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.diskFreeBytes, fieldNumber: 11)
-    }
-    if self.diskTotalBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.diskTotalBytes, fieldNumber: 12)
-    }
-    if !self.durations.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.durations, fieldNumber: 13)
-    }
-    if !self.topics.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.topics, fieldNumber: 14)
-    }
-    if !self.groups.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.groups, fieldNumber: 15)
+    if self.waiting != 0 {
+      try visitor.visitSingularInt32Field(value: self.waiting, fieldNumber: 4)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  public static func ==(lhs: Cordwood_V1_ServerFigures, rhs: Cordwood_V1_ServerFigures) -> Bool {
-    if lhs.server != rhs.server {return false}
-    if lhs.name != rhs.name {return false}
-    if lhs.timeMs != rhs.timeMs {return false}
-    if lhs.uptimeMs != rhs.uptimeMs {return false}
-    if lhs.requests != rhs.requests {return false}
-    if lhs.failedRequests != rhs.failedRequests {return false}
-    if lhs.connections != rhs.connections {return false}
-    if lhs.memoryBytes != rhs.memoryBytes {return false}
-    if lhs.cpuMs != rhs.cpuMs {return false}
-    if lhs.disk != rhs.disk {return false}
-    if lhs.diskFreeBytes != rhs.diskFreeBytes {return false}
-    if lhs.diskTotalBytes != rhs.diskTotalBytes {return false}
-    if lhs.durations != rhs.durations {return false}
-    if lhs.topics != rhs.topics {return false}
-    if lhs.groups != rhs.groups {return false}
+  public static func ==(lhs: Cordwood_V1_MemoryBudget, rhs: Cordwood_V1_MemoryBudget) -> Bool {
+    if lhs.setting != rhs.setting {return false}
+    if lhs.sizeBytes != rhs.sizeBytes {return false}
+    if lhs.usedBytes != rhs.usedBytes {return false}
+    if lhs.waiting != rhs.waiting {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -52,13 +52,12 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             }
             let offset = try offset(wanted, in: partition)
             try await usage.pause(scope.caller, .consumedBytes)
-            let fetched = try await partition.read(from: offset, bytesMax: 1)
-            var found: Log_V1_Record?
-            try BatchOpener.forEachRecord(in: fetched, from: offset) { view, records, header in
-                found = Log_V1_Record(view, in: records, header: header)
-                return false
+            let read = try await ReservedRead(
+                partition, from: offset, bytesMax: 1, for: serviceContext.flow(of: request.metadata)
+            ) { try Self.responses(for: $0, from: offset, countMax: 1) }
+            guard let found = read.messages.first?.record, found.offset == wanted else {
+                throw outOfRange(wanted, partition)
             }
-            guard let found, found.offset == wanted else { throw outOfRange(wanted, partition) }
             usage.add(found.value.count, .consumedBytes, of: scope.caller)
             partition.countRead(records: 1, bytes: found.value.count)
             return ServerResponse(message: .with { $0.record = found })
@@ -73,20 +72,22 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         return try await withStatus(for: wanted) {
             let scope = serviceContext.scope(of: request.metadata, context)
             let partition = try partition(in: scope, for: .read)
+            let flow = serviceContext.flow(of: request.metadata)
             // A follower that is in sync gets new records by itself.
             let waitsHere =
                 partition.isFollowingClosely && wanted >= partition.logStartOffset.rawValue
             if !waitsHere,
                 let leader = try await reader(of: wanted, in: partition, for: request.metadata)
             {
-                return serviceContext.relay.passStream(request, context, in: scope, to: leader)
+                return serviceContext.relay.passStream(
+                    request, context, in: scope, to: leader, flow: flow)
             }
             let start = try offset(wanted, in: partition)
             guard start >= partition.logStartOffset else { throw outOfRange(wanted, partition) }
             return StreamingServerResponse { writer in
                 try await withStatus {
                     try await lifetime.run {
-                        try await follow(partition, from: start, in: scope, to: writer)
+                        try await follow(partition, from: start, in: scope, to: writer, flow: flow)
                     }
                 }
                 return [:]
@@ -244,29 +245,39 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
     /// Sends the records from an offset on, then new ones, until the task is cancelled.
     private func follow(
         _ partition: Partition, from start: Offset, in scope: RequestScope,
-        to writer: RPCWriter<Log_V1_ConsumeResponse>
+        to writer: RPCWriter<Log_V1_ConsumeResponse>, flow: ResponseFlow
     ) async throws {
         var next = start
         while true {
             try await partition.waitForRecords(beyond: next)
             try await usage.pause(scope.caller, .consumedBytes)
+            let wanted = next
+            let read = try await ReservedRead(
+                partition, from: wanted, bytesMax: Self.readBytes, for: flow
+            ) { try Self.responses(for: $0, from: wanted, countMax: .max) }
             // The access rules may have changed meanwhile.
             try scope.require(.read, on: Resource(.topic, partition.topic))
-            let wanted = next
-            let fetched = try await partition.read(from: next, bytesMax: Self.readBytes)
-            next = fetched.nextOffset
-            guard !fetched.isEmpty else { continue }
-            usage.add(fetched.byteCount, .consumedBytes, of: scope.caller)
-            partition.countRead(fetched, from: wanted)
-            var responses: [Log_V1_ConsumeResponse] = []
-            try BatchOpener.forEachRecord(in: fetched, from: wanted) { view, records, header in
-                var response = Log_V1_ConsumeResponse()
-                response.record = Log_V1_Record(view, in: records, header: header)
-                responses.append(response)
-                return true
-            }
-            try await writer.write(contentsOf: responses)
+            next = read.fetched.nextOffset
+            guard !read.fetched.isEmpty else { continue }
+            usage.add(read.fetched.byteCount, .consumedBytes, of: scope.caller)
+            partition.countRead(read.fetched, from: wanted)
+            try await read.write(to: writer)
         }
+    }
+
+    /// A response for each record from an offset on.
+    private static func responses(for fetched: FetchedBatches, from start: Offset, countMax: Int)
+        throws(Fault) -> ReservedRead<Log_V1_ConsumeResponse>.Converted
+    {
+        var (responses, size) = ([Log_V1_ConsumeResponse](), 0)
+        try BatchOpener.forEachRecord(in: fetched, from: start) { view, records, header in
+            var response = Log_V1_ConsumeResponse()
+            response.record = Log_V1_Record(view, in: records, header: header)
+            size += 24 + response.record.value.count
+            responses.append(response)
+            return responses.count < countMax
+        }
+        return (responses, size, responses.count)
     }
 
     /// The offset of a request; throws for offsets that no log can reach.

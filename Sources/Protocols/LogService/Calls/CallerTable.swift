@@ -3,6 +3,8 @@
 internal import AccessCore
 public import BrokerRuntime
 internal import GRPCCore
+package import Logging
+package import NIOCore
 internal import Synchronization
 
 /// The callers behind the gRPC connections of a server.
@@ -40,8 +42,24 @@ public final class CallerTable: Sendable {
     }
 
     private let state = Mutex(State())
+    private let flows = Handles<ResponseFlow>()
+    /// The budgets that the calls count in.
+    package let memory: ServerMemory
 
-    init() {}
+    init(memory: ServerMemory = ServerMemory()) { self.memory = memory }
+
+    /// Has the messages of a new stream counted in the budgets; on its event loop.
+    package func meter(_ stream: any Channel, logger: Logger) throws {
+        let intake = MessageIntake(in: memory.grpcRequests)
+        try stream.pipeline.syncOperations.addHandlers(
+            ReadGate(intake), StreamMeter(intake, memory: memory, flows: flows, logger: logger),
+            position: .first)
+    }
+
+    /// The flow of a call's responses.
+    func flow(of metadata: Metadata) -> ResponseFlow {
+        flows.value(in: metadata) ?? ResponseFlow(in: memory.responses, isMetered: false)
+    }
 
     /// Adds the caller behind a new connection, and returns the connection's number.
     ///

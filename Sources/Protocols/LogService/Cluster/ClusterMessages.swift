@@ -35,7 +35,7 @@ extension Cordwood_V1_ReplicaMove {
 extension Cordwood_V1_ClusterProblem {
     init(_ problem: ClusterProblem) {
         self.init()
-        kind = problem.kind.rawValue
+        kind = problem.name
         severity = problem.isWarning ? "warning" : "error"
         message = problem.message
         remedy = problem.remedy

@@ -14,6 +14,7 @@ internal import Records
 /// Only one read runs at a time, so even a consumer of a thousand partitions buffers one message.
 struct Consumption: Sendable {
     let writer: RPCWriter<Cordwood_V1_ConsumeResponse>
+    let flow: ResponseFlow
     let isFollowing: Bool
     let isEncoded: Bool
     let bytesMax: Int
@@ -31,10 +32,7 @@ struct Consumption: Sendable {
                     guard let leader = part.leader else { return try await run(part.positions) }
                     var request = request
                     request.positions = part.places.map { request.positions[$0] }
-                    try await relay.read(request, call, from: leader) {
-                        (message: Cordwood_V1_ConsumeResponse) in
-                        try await writer.write(message)
-                    }
+                    try await relay.copy(request, call, from: leader, to: writer, in: flow)
                 }
             }
             // Unlike `waitForAll`, this ends all at the first error.
@@ -115,41 +113,44 @@ struct Consumption: Sendable {
     /// - Returns: Whether the partition had any.
     private func send(_ cursor: inout PartitionCursor) async throws -> Bool {
         try await usage.pause(scope.caller, .consumedBytes)
-        let fetched = try await cursor.partition.read(
-            from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation)
+        let read = try await ReservedRead(
+            cursor.partition, from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation,
+            for: flow
+        ) { [cursor] in try messages(for: $0, of: cursor) }
         // The access rules may have changed while the consumer waited.
         try scope.require(.read, on: Resource(.topic, cursor.partition.topic))
-        let end = cursor.end.map { min($0, fetched.nextOffset) } ?? fetched.nextOffset
+        let fetched = read.fetched
+        if !fetched.isEmpty {
+            usage.add(fetched.byteCount, .consumedBytes, of: scope.caller)
+            cursor.partition.countRead(fetched, from: cursor.next)
+        }
+        try await read.write(to: writer)
+        cursor.next = max(cursor.next, end(of: fetched, for: cursor))
+        return !fetched.isEmpty
+    }
+
+    private func end(of fetched: FetchedBatches, for cursor: PartitionCursor) -> Offset {
+        cursor.end.map { min($0, fetched.nextOffset) } ?? fetched.nextOffset
+    }
+
+    private func messages(for fetched: FetchedBatches, of cursor: PartitionCursor) throws(Fault)
+        -> ReservedRead<Cordwood_V1_ConsumeResponse>.Converted
+    {
+        let end = end(of: fetched, for: cursor)
         var response = Cordwood_V1_ConsumeResponse()
         response.partition = cursor.message
         response.highWatermark = fetched.highWatermark.rawValue
         response.uncommittedEnd = fetched.uncommittedEnd.rawValue
-        guard !fetched.isEmpty else {
-            if cursor.next < end {
-                // The last offsets are markers, aborted or lost. The client would wait for them for ever.
-                response.nextOffset = end.rawValue
-                try await writer.write(response)
-            }
-            cursor.next = max(cursor.next, end)
-            return false
-        }
-        usage.add(fetched.byteCount, .consumedBytes, of: scope.caller)
-        cursor.partition.countRead(fetched, from: cursor.next)
-        if isEncoded {
-            response.setEncodedBatches(capacity: fetched.byteCount) { append in
-                fetched.forEachBatch { batch in
-                    if BatchHeader(reading: batch).baseOffset < end { append(batch) }
-                }
-            }
-            response.nextOffset = end.rawValue
-            try await writer.write(response)
-        } else {
-            for message in try decoded(fetched, of: cursor, to: end, as: response) {
-                try await writer.write(message)
+        response.nextOffset = end.rawValue
+        // If the last offsets are markers, aborted or lost, the client would wait for them for ever.
+        guard !fetched.isEmpty else { return (cursor.next < end ? [response] : [], 0, 0) }
+        guard isEncoded else { return try decoded(fetched, of: cursor, to: end, as: response) }
+        response.setEncodedBatches(capacity: fetched.byteCount) { append in
+            fetched.forEachBatch { batch in
+                if BatchHeader(reading: batch).baseOffset < end { append(batch) }
             }
         }
-        cursor.next = end
-        return true
+        return ([response], fetched.byteCount, 0)
     }
 
     /// Decodes the records into messages of about ``bytesMax``.
@@ -158,10 +159,10 @@ struct Consumption: Sendable {
     private func decoded(
         _ fetched: FetchedBatches, of cursor: PartitionCursor, to end: Offset,
         as empty: Cordwood_V1_ConsumeResponse
-    ) throws(Fault) -> [Cordwood_V1_ConsumeResponse] {
+    ) throws(Fault) -> ReservedRead<Cordwood_V1_ConsumeResponse>.Converted {
         var messages: [Cordwood_V1_ConsumeResponse] = []
         var message = empty
-        var size = 0
+        var (size, totalSize, recordCount) = (0, 0, 0)
         try BatchOpener.forEachRecord(in: fetched, from: cursor.next) { view, records, header in
             let record = Cordwood_V1_Record(view, in: records, header: header)
             guard record.offset < end.rawValue else { return false }
@@ -173,11 +174,12 @@ struct Consumption: Sendable {
                 size = 0
             }
             message.records.append(record)
-            size += recordSize
+            (size, totalSize, recordCount) = (
+                size + recordSize, totalSize + recordSize, recordCount + 1
+            )
             return true
         }
-        message.nextOffset = end.rawValue
         messages.append(message)
-        return messages
+        return (messages, totalSize, recordCount)
     }
 }

@@ -77,13 +77,16 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
                 message.positions, isolation: message.isolation, serviceContext, in: scope,
                 for: .read)
             let parts = try positions.byLeader(for: request.metadata)
+            let flow = serviceContext.flow(of: request.metadata)
             if parts.count == 1, let leader = parts[0].leader {
-                return serviceContext.relay.passStream(request, context, in: scope, to: leader)
+                return serviceContext.relay.passStream(
+                    request, context, in: scope, to: leader, flow: flow)
             }
             let topics = Set(message.positions.map(\.partition.topic))
             return StreamingServerResponse { writer in
                 let consumption = Consumption(
-                    writer: writer, isFollowing: message.follow, isEncoded: message.encoded,
+                    writer: writer, flow: flow, isFollowing: message.follow,
+                    isEncoded: message.encoded,
                     bytesMax: bytesMax, scope: scope, usage: broker.usage)
                 try await withStatus {
                     try await lifetime.run {

@@ -44,7 +44,7 @@ extension Metadata {
     private static let transportKeys: Set<String> = [
         "te", "content-type", "content-length", "grpc-timeout", "grpc-encoding",
         "grpc-accept-encoding", "grpc-status", "grpc-message", CallerTable.key, Caller.ticketKey,
-        AuthenticationInterceptor.passwordKey,
+        AuthenticationInterceptor.passwordKey, Handles<ResponseFlow>.key,
     ]
 
     /// The metadata that belongs to the call, and not to the connection that it came by.

@@ -65,7 +65,7 @@ struct Relay: Sendable {
     /// Passes a call on whose answer is a stream.
     func passStream<Request: Message, Response: Message>(
         _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope,
-        to server: ServerDescription
+        to server: ServerDescription, flow: ResponseFlow
     ) -> StreamingServerResponse<Response> {
         let call = PassedCall(context, request.metadata, of: scope.caller)
         let lifetime = CallLifetime(drain: drain, metadata: request.metadata)
@@ -73,22 +73,42 @@ struct Relay: Sendable {
         return StreamingServerResponse(metadata: metadata) { writer in
             try await withStatus {
                 try await lifetime.run {
-                    try await read(request.message, call, from: server) { (message: Response) in
-                        try await writer.write(message)
-                    }
+                    try await copy(request.message, call, from: server, to: writer, in: flow)
                 }
             }
             return [:]
         }
     }
 
+    /// Sends a request to another server, and writes the messages of its answer to a consumer.
+    ///
+    /// Each message counts in the budget of responses from its first byte until the consumer has it.
+    func copy<Request: Message, Response: Message>(
+        _ request: Request, _ call: PassedCall, from server: ServerDescription,
+        to writer: RPCWriter<Response>, in flow: ResponseFlow
+    ) async throws {
+        let intake = MessageIntake(in: flow.budget, copyCount: 2)
+        let number = connections.intakes.add(intake)
+        defer {
+            connections.intakes.remove(number)
+            intake.bytes.close()
+        }
+        try await read(request, call, from: server, intake: number) { (message: Response) in
+            let claim = intake.take(1)
+            try await writer.write(message)
+            flow.keep(claim, messageCount: 1, size: claim.size)
+        }
+    }
+
     /// Sends a request to another server, and takes the messages of its answer one by one.
     func read<Request: Message, Response: Message>(
         _ request: Request, _ call: PassedCall, from server: ServerDescription,
-        _ take: @escaping @Sendable (Response) async throws -> Void
+        intake: String? = nil, _ take: @escaping @Sendable (Response) async throws -> Void
     ) async throws {
         try await forward(call, to: server) { client, metadata in
-            try await client.serverStreaming(
+            var metadata = metadata
+            if let intake { metadata.addString(intake, forKey: Handles<MessageIntake>.key) }
+            return try await client.serverStreaming(
                 request: ClientRequest(message: request, metadata: metadata),
                 descriptor: call.method, serializer: ProtobufSerializer<Request>(),
                 deserializer: ProtobufDeserializer<Response>(), options: call.options

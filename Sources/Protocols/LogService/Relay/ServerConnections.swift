@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Bytes
 internal import Encryption
 internal import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
 internal import GoAway
+internal import NIOCore
 internal import Synchronization
 
 /// The connections to the gRPC ports of the other servers.
@@ -24,14 +26,23 @@ final class ServerConnections: Sendable {
         let isEncrypted: Bool
         let client: Client
 
-        init(to address: String, tls: ServerTLS?) throws(Fault) {
+        init(to address: String, tls: ServerTLS?, of owner: ServerConnections) throws(Fault) {
             self.address = address
             isEncrypted = tls != nil
             var config = ServerConnections.config
+            config.http2.targetWindowSize = owner.windowSize
             if let tls {
                 config.channelDebuggingCallbacks.onCreateTCPConnection = tls.connector
             }
             config.channelDebuggingCallbacks.refuseLateStreams()
+            let guardStream = config.channelDebuggingCallbacks.onCreateHTTP2Stream
+            config.channelDebuggingCallbacks.onCreateHTTP2Stream = {
+                [intakes = owner.intakes] stream in
+                stream.eventLoop.makeCompletedFuture {
+                    try stream.pipeline.syncOperations.addHandler(
+                        ReadGate(among: intakes), position: .first)
+                }.flatMap { guardStream?(stream) ?? stream.eventLoop.makeSucceededVoidFuture() }
+            }
             do {
                 client = GRPCClient(
                     transport: try HTTP2ClientTransport.Posix(
@@ -61,9 +72,16 @@ final class ServerConnections: Sendable {
 
     private let state = Mutex(State())
     private let security: RelaySecurity?
+    /// The bytes that another server may send ahead on a stream, which no budget counts.
+    private let windowSize: Int
+    /// The streams whose messages count in a budget.
+    let intakes = Handles<MessageIntake>()
 
     /// - Parameter security: TLS of the connections; `nil` for none.
-    init(_ security: RelaySecurity? = nil) { self.security = security }
+    init(_ security: RelaySecurity? = nil, responses: MemoryBudget = ServerMemory().responses) {
+        self.security = security
+        windowSize = min(max(responses.limit / 1024, 64 << 10), 1 << 20)
+    }
 
     /// The number of open connections.
     var count: Int { state.withLock { $0.connections.count } }
@@ -83,7 +101,7 @@ final class ServerConnections: Sendable {
         }
         if let known { return known }
         guard !isClosed else { throw .draining }
-        let new = try Connection(to: address, tls: tls)
+        let new = try Connection(to: address, tls: tls, of: self)
         let replaced = state.withLock { state -> [Connection]? in
             guard !state.isClosed else { return nil }
             let isIdle = { (connection: Connection, callCount: Int, _: Bool) in
@@ -158,8 +176,6 @@ final class ServerConnections: Sendable {
             config.connection.keepalive = .init(
                 time: .seconds(60), timeout: .seconds(20), allowWithoutCalls: false)
             config.http2.maxFrameSize = 256 << 10
-            // Bytes that the other server may send ahead of a slow client.
-            config.http2.targetWindowSize = 1 << 20
         }
     }
 }

@@ -22,6 +22,14 @@ extension Cordwood_V1_ServerFigures {
         failedRequests = UInt64(failures)
         connections = Int32(clamping: broker.clients.connectionCounts.reduce(0) { $0 + $1.count })
         memoryBytes = process.residentBytes
+        memoryLimitBytes = UInt64(broker.memory.settings.limit)
+        budgets = broker.limits.budgets.map { budget in
+            .with {
+                $0.setting = budget.setting
+                ($0.sizeBytes, $0.usedBytes) = (UInt64(budget.size), UInt64(budget.used))
+                $0.waiting = Int32(clamping: budget.waitingCount)
+            }
+        }
         cpuMs = UInt64(process.processorSeconds * 1000)
         disk =
             switch broker.diskState {

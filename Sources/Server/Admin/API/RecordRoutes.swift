@@ -19,8 +19,22 @@ struct RecordRoutes: Sendable {
     private static let pause = Duration.seconds(15)
 
     let services: ServiceCalls
+    let responses: MemoryBudget
 
-    /// Reads at most `limit` records of a partition from a position on.
+    /// A message of a tail, which counts in the budget of responses until its text is written.
+    private struct Event {
+        var message: Cordwood_V1_ConsumeResponse
+        var memory: Reservation
+
+        init(_ message: Cordwood_V1_ConsumeResponse, in budget: MemoryBudget) {
+            self.message = message
+            // The text has the records in base64.
+            let size = message.records.reduce(0) { $0 + $1.sizeEstimate }
+            memory = Reservation(counting: 3 * size, in: budget)
+        }
+    }
+
+    /// Reads at most `limit` records of a partition from a position on, and fewer if they are large.
     func page(_ request: Request, _ context: AdminContext) async throws -> Response {
         let query = try Query(
             request, allowed: ["partition", "offset", "timestamp_ms", "last", "limit", "isolation"])
@@ -58,6 +72,7 @@ struct RecordRoutes: Sendable {
                     found.nextOffset = last.offset + 1
                 }
                 return records.count < limit
+                    && records.reduce(0) { $0 + $1.sizeEstimate } < responses.limit / 8
             }
         }
         var page = found.withLock { $0 }
@@ -131,14 +146,14 @@ struct RecordRoutes: Sendable {
             body: ResponseBody { writer in
                 // The browser's `open` event comes with the first bytes.
                 try await writer.write(ByteBuffer(string: ": \(offsets.count) partitions\n\n"))
-                let events = AsyncThrowingChannel<Cordwood_V1_ConsumeResponse?, any Error>()
+                let events = AsyncThrowingChannel<Event?, any Error>()
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask {
                         do {
                             try await services.read(
                                 Route.consume, Self.request(topic, offsets, isolation), for: caller
                             ) { message in
-                                await events.send(message)
+                                await events.send(Event(message, in: responses))
                                 return true
                             }
                             events.finish()
@@ -161,7 +176,8 @@ struct RecordRoutes: Sendable {
                     var offsets = offsets
                     do {
                         for try await event in events {
-                            try await writer.write(Self.text(of: event, &offsets))
+                            try await writer.write(Self.text(of: event?.message, &offsets))
+                            withExtendedLifetime(event) {}
                         }
                     } catch let error as RPCError {
                         let text = ErrorResponse.text(of: error)

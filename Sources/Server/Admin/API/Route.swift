@@ -82,9 +82,8 @@ extension ServiceCalls {
         _ method: MethodDescriptor, _ message: Input, for caller: Caller,
         _ take: @escaping @Sendable (Output) async throws -> Bool
     ) async throws {
-        // The service needs a credit for each message, and so is at most one ahead of `take`.
+        // The service needs a credit for each message, so none waits uncounted in the transport.
         let (credits, grant) = AsyncStream<Void>.makeStream()
-        grant.yield()
         grant.yield()
         defer { grant.finish() }
         let pace: Pace = { _ = await credits.first { _ in true } }

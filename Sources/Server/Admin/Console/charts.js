@@ -193,7 +193,7 @@ export class Sparkline {
   }
 }
 
-/** A bar that is as full as a disk. */
+/** A bar that is as full as a disk or a budget. */
 export class Meter {
   constructor() {
     this.fill = h("i");
@@ -202,8 +202,13 @@ export class Meter {
 
   /** Shows how full the disk of a server is, as far as that is known. */
   set({ disk, disk_free_bytes: free, disk_total_bytes: total }) {
-    this.fill.style.width = total > 0 ? `${(100 * (1 - free / total)).toFixed(1)}%` : 0;
-    mark(this.fill, "class", disk === "ok" ? null : disk);
+    this.fillTo(total > 0 ? 1 - free / total : 0, disk === "ok" ? null : disk);
+  }
+
+  /** Fills a share of the bar; the state is null, "low" or "full". */
+  fillTo(share, state) {
+    this.fill.style.width = `${(100 * Math.min(1, share)).toFixed(1)}%`;
+    mark(this.fill, "class", state);
   }
 }
 

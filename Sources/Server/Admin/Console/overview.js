@@ -68,8 +68,7 @@ function traffic() {
   return [part, () => {
     chart.update();
     const [goesIn, goesOut] = [live.recordsIn.latest, live.recordsOut.latest];
-    const failures = live.failures.latest > 0 ? ` Failed requests: ${perSecond(live.failures.latest)}.` : "";
-    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.${failures}`;
+    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.`;
     part.say(Number.isFinite(goesIn) ? words : "Measuring…");
   }];
 }
@@ -98,6 +97,51 @@ function latency() {
     const reason = stages.node.hidden ? "" : REASONS[longest];
     const mean = live.lengths.get("produce")?.mean;
     part.say(mean > 0 ? `Mean: ${span(mean)}${reason}.` : "No produce requests.");
+  }];
+}
+
+function errors() {
+  const part = new Part("Errors");
+  const chart = new TimeChart("Failed requests. Arrow keys show earlier values.", [
+    { name: "failed", tone: "most", track: live.failures },
+  ], perSecond);
+  part.body.append(chart.node);
+  return [part, () => {
+    chart.update();
+    const [failed, all] = [live.failures.latest, live.requests.latest];
+    const words = failed > 0 ? `${short(failed)} of ${short(all)} requests/s fail.` : "No failed requests.";
+    part.say(Number.isFinite(failed) ? words : "Measuring…");
+  }];
+}
+
+/** Each budget at the server where it is fullest. */
+function memory() {
+  const part = new Part("Memory");
+  const list = h("ul.budgets");
+  const rows = new Rows(list, {
+    key: (budget) => budget.setting,
+    make: ({ setting }) => {
+      const row = Object.assign(h("li", h("span", setting)), { meter: new Meter(), figure: h("b") });
+      row.append(row.meter.node, row.figure);
+      return row;
+    },
+    change: (row, { used_bytes: used, size_bytes: size, waiting }) => {
+      row.meter.fillTo(used / size, waiting > 0 || used > 0.8 * size ? "low" : null);
+      say(row.figure, `${bytes(used)} of ${bytes(size)}`);
+    },
+  });
+  part.body.append(list);
+  return [part, () => {
+    const servers = [...live.servers.values()].map(({ figures }) => figures);
+    const fullest = new Map();
+    let waiting = 0;
+    for (const budget of servers.flatMap(({ budgets }) => budgets ?? [])) {
+      const share = budget.used_bytes / budget.size_bytes;
+      if (!(share <= fullest.get(budget.setting)?.share)) fullest.set(budget.setting, { ...budget, share });
+      waiting += budget.waiting;
+    }
+    rows.show([...fullest.values()]);
+    part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];
 }
 
@@ -230,7 +274,7 @@ function restrictedOverview(view, signal) {
 export function overview(view, { signal }) {
   if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
-  const parts = [traffic(), latency(), busiest(), slowest(), lagging(), machines()];
+  const parts = [traffic(), latency(), errors(), memory(), busiest(), slowest(), lagging(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));
   view.append(grid);
   watch(signal, () => {

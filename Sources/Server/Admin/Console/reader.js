@@ -96,6 +96,11 @@ export class Reader {
         const answer = await this.#ask(partition, `offset=${from}`, before - from)
           .catch((error) => this.#moveStart(partition, from, error));
         if (!answer) continue;
+        // A page of large records ends early.
+        for (let last = answer; last.records.length > 0 && last.next_offset < before;) {
+          last = await this.#ask(partition, `offset=${last.next_offset}`, before - last.next_offset);
+          answer.records.push(...last.records);
+        }
         place.first = from;
         const found = answer.records.filter((record) => record.offset < before);
         if (found.length > 0) return found;

@@ -387,7 +387,7 @@ every(10, new AbortController().signal, followCaller);
 """#),
         ConsoleFile(
             path: "/console/charts.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""2b6ce2634ecc816f""#,
+            etag: #""c18dd5e33c0d8dfd""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Pictures of figures over time.
@@ -584,7 +584,7 @@ export class Sparkline {
   }
 }
 
-/** A bar that is as full as a disk. */
+/** A bar that is as full as a disk or a budget. */
 export class Meter {
   constructor() {
     this.fill = h("i");
@@ -593,8 +593,13 @@ export class Meter {
 
   /** Shows how full the disk of a server is, as far as that is known. */
   set({ disk, disk_free_bytes: free, disk_total_bytes: total }) {
-    this.fill.style.width = total > 0 ? `${(100 * (1 - free / total)).toFixed(1)}%` : 0;
-    mark(this.fill, "class", disk === "ok" ? null : disk);
+    this.fillTo(total > 0 ? 1 - free / total : 0, disk === "ok" ? null : disk);
+  }
+
+  /** Fills a share of the bar; the state is null, "low" or "full". */
+  fillTo(share, state) {
+    this.fill.style.width = `${(100 * Math.min(1, share)).toFixed(1)}%`;
+    mark(this.fill, "class", state);
   }
 }
 
@@ -698,7 +703,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""86a423516e81c9f2""#,
+            etag: #""26bc3a500c734f1d""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -915,6 +920,9 @@ table:not(.restricted) .idle td { color: var(--soft); }
 .ranking li { display: grid; grid-template-columns: minmax(0, 1fr) 72px 96px; gap: 12px; align-items: center; padding: 4px 0; }
 .ranking a { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .ranking b { text-align: right; white-space: nowrap; }
+.budgets li { display: grid; grid-template-columns: minmax(0, 3fr) minmax(30px, 2fr) minmax(0, 3fr); gap: 12px; align-items: center; padding: 4px 0; }
+.budgets span { overflow-wrap: anywhere; }
+.budgets b { text-align: right; }
 .machines li { display: grid; grid-template-columns: minmax(0, 1.2fr) repeat(3, minmax(0, 2fr)); gap: 24px; align-items: center; padding: 7px 0; border-bottom: 1px solid var(--line); }
 .machines .extra { color: var(--soft); }
 .gauge { display: grid; grid-template-columns: minmax(50px, 1fr) minmax(112px, auto); gap: 10px; align-items: center; }
@@ -2781,7 +2789,7 @@ export function messages(view, name, signal, query) {
 """#),
         ConsoleFile(
             path: "/console/overview.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""ccbed6ec65b996c8""#,
+            etag: #""0a767e867edfd1fe""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first page: is the cluster well, and if not, what helps.
@@ -2853,8 +2861,7 @@ function traffic() {
   return [part, () => {
     chart.update();
     const [goesIn, goesOut] = [live.recordsIn.latest, live.recordsOut.latest];
-    const failures = live.failures.latest > 0 ? ` Failed requests: ${perSecond(live.failures.latest)}.` : "";
-    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.${failures}`;
+    const words = `${short(goesIn)} records/s in, ${short(goesOut)} records/s out.`;
     part.say(Number.isFinite(goesIn) ? words : "Measuring…");
   }];
 }
@@ -2883,6 +2890,51 @@ function latency() {
     const reason = stages.node.hidden ? "" : REASONS[longest];
     const mean = live.lengths.get("produce")?.mean;
     part.say(mean > 0 ? `Mean: ${span(mean)}${reason}.` : "No produce requests.");
+  }];
+}
+
+function errors() {
+  const part = new Part("Errors");
+  const chart = new TimeChart("Failed requests. Arrow keys show earlier values.", [
+    { name: "failed", tone: "most", track: live.failures },
+  ], perSecond);
+  part.body.append(chart.node);
+  return [part, () => {
+    chart.update();
+    const [failed, all] = [live.failures.latest, live.requests.latest];
+    const words = failed > 0 ? `${short(failed)} of ${short(all)} requests/s fail.` : "No failed requests.";
+    part.say(Number.isFinite(failed) ? words : "Measuring…");
+  }];
+}
+
+/** Each budget at the server where it is fullest. */
+function memory() {
+  const part = new Part("Memory");
+  const list = h("ul.budgets");
+  const rows = new Rows(list, {
+    key: (budget) => budget.setting,
+    make: ({ setting }) => {
+      const row = Object.assign(h("li", h("span", setting)), { meter: new Meter(), figure: h("b") });
+      row.append(row.meter.node, row.figure);
+      return row;
+    },
+    change: (row, { used_bytes: used, size_bytes: size, waiting }) => {
+      row.meter.fillTo(used / size, waiting > 0 || used > 0.8 * size ? "low" : null);
+      say(row.figure, `${bytes(used)} of ${bytes(size)}`);
+    },
+  });
+  part.body.append(list);
+  return [part, () => {
+    const servers = [...live.servers.values()].map(({ figures }) => figures);
+    const fullest = new Map();
+    let waiting = 0;
+    for (const budget of servers.flatMap(({ budgets }) => budgets ?? [])) {
+      const share = budget.used_bytes / budget.size_bytes;
+      if (!(share <= fullest.get(budget.setting)?.share)) fullest.set(budget.setting, { ...budget, share });
+      waiting += budget.waiting;
+    }
+    rows.show([...fullest.values()]);
+    part.say(waiting > 0 ? `Waiting for memory: ${number(waiting, "request")}.` : "No request waits for memory.");
   }];
 }
 
@@ -3015,7 +3067,7 @@ function restrictedOverview(view, signal) {
 export function overview(view, { signal }) {
   if (!may("DESCRIBE")) return restrictedOverview(view, signal);
   health(view, signal);
-  const parts = [traffic(), latency(), busiest(), slowest(), lagging(), machines()];
+  const parts = [traffic(), latency(), errors(), memory(), busiest(), slowest(), lagging(), machines()];
   const grid = h("div.grid", parts.map(([part]) => part.node));
   view.append(grid);
   watch(signal, () => {
@@ -3350,7 +3402,7 @@ export function quotas(signal) {
 """#),
         ConsoleFile(
             path: "/console/reader.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""c03a90632799cf35""#,
+            etag: #""38c784d85e1ca946""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Reads records of one or several partitions, in both directions.
@@ -3450,6 +3502,11 @@ export class Reader {
         const answer = await this.#ask(partition, `offset=${from}`, before - from)
           .catch((error) => this.#moveStart(partition, from, error));
         if (!answer) continue;
+        // A page of large records ends early.
+        for (let last = answer; last.records.length > 0 && last.next_offset < before;) {
+          last = await this.#ask(partition, `offset=${last.next_offset}`, before - last.next_offset);
+          answer.records.push(...last.records);
+        }
         place.first = from;
         const found = answer.records.filter((record) => record.offset < before);
         if (found.length > 0) return found;

@@ -16,7 +16,7 @@ final class AdminConnections: Sendable {
     /// For probes while clients use all other connections: a refused probe gets the server killed.
     private let reserve = ConnectionLimits(
         perAddressMax: AdminConnections.reserveCount / 2, totalMax: AdminConnections.reserveCount)
-    private let clients = Mutex(ClientTable())
+    private let broker = Mutex((clients: ClientTable(), memory: ServerMemory()))
     private let logger: Logger
 
     init(_ limits: ConnectionLimits, logger: Logger) {
@@ -24,14 +24,15 @@ final class AdminConnections: Sendable {
         self.logger = logger
     }
 
-    /// Records later refusals in the table of the broker, once that is open.
-    func recordRefusals(in table: ClientTable) { clients.withLock { $0 = table } }
+    /// Uses the broker's list of clients and its budgets, once it is open.
+    func follow(_ opened: Broker) { broker.withLock { $0 = (opened.clients, opened.memory) } }
 
     /// Adds the handlers to a new connection.
     func prepare(_ channel: any Channel) throws {
-        let table = clients.withLock { $0 }
+        let (table, memory) = broker.withLock { $0 }
         let hasRoom = limits.hasRoom(for: ConnectionLimits.Peer(channel.remoteAddress))
         try channel.pipeline.syncOperations.addHandlers(
+            memory.stallWatch(logger), UnsentCount(in: memory.responses),
             HandshakeFailureLog(remote: channel.remoteAddress, clients: table, logger: logger),
             ConnectionCount(connections: hasRoom ? limits : reserve, clients: table, logger: logger)
         )

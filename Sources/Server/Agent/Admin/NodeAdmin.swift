@@ -26,7 +26,7 @@ struct NodeAdmin: Sendable {
         do {
             guard let server = try await network.adminServer() else { return nil }
             let inner = InnerServices(services)
-            network.adminConnections.recordRefusals(in: parts.broker.clients)
+            network.adminConnections.follow(parts.broker)
             server.serve(adminParts(parts, inner.calls, login))
             return NodeAdmin(
                 address: ListenAddress(host: address.host, port: server.port), server: server,
@@ -56,9 +56,9 @@ struct NodeAdmin: Sendable {
             },
             areMetricsProtected: parts.settings.requiresAuthentication,
             addMetrics: { page in
-                await broker.add(to: &page)
                 page.addProcess(since: broker.meters.startTime)
                 if let end = tls?.certificateEnd { page.add(.certificateEnd, Double(end)) }
+                await broker.add(to: &page)
             })
     }
 

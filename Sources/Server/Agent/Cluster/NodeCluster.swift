@@ -48,6 +48,8 @@ final class NodeCluster: Sendable {
         var peers = PeerSettings()
         peers.host = entrance.address.host
         peers.port = entrance.address.port
+        peers.queueMax = min(peers.queueMax, settings.memory.replicationBytes / 2)
+        peers.serverQueueMax = min(peers.serverQueueMax, settings.memory.replicationBytes / 4)
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: loopCount)
         let network = PeerNetwork(
             peers, keys: entrance.keys, tls: entrance.tls, on: loops, logger: logger, delegate: gate

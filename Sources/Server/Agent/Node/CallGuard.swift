@@ -24,7 +24,6 @@ final class CallGuard: ChannelDuplexHandler {
     typealias OutboundIn = HTTP2Frame.FramePayload
     typealias OutboundOut = HTTP2Frame.FramePayload
 
-    private static let prefixSize = 5
     /// How long the client may take to end the stream after the refusal.
     private static let patience = TimeAmount.seconds(1)
 
@@ -33,11 +32,7 @@ final class CallGuard: ChannelDuplexHandler {
     private var connection: UInt64?
     /// The client, if its software is not known yet.
     private let client: ConnectedClient?
-    /// Bytes of the message that are still to come.
-    private var messageLeft = 0
-    /// The number of prefix bytes that were read, and the length so far.
-    private var prefixCount = 0
-    private var length = 0
+    private var messages = MessageScanner()
     private var hasSentHeaders = false
     private var hasRefused = false
     private var closing: Scheduled<Void>?
@@ -52,11 +47,8 @@ final class CallGuard: ChannelDuplexHandler {
         guard !hasRefused else { return }
         switch unwrapInboundIn(data) {
         case .data(let frame):
-            if case .byteBuffer(let buffer) = frame.data,
-                let size = sizeOverLimit(in: buffer.readableBytesView)
-            {
-                return refuse(context, size)
-            }
+            if case .byteBuffer(let buffer) = frame.data { messages.scan(buffer) }
+            if messages.lengthMax > messageSizeMax { return refuse(context, messages.lengthMax) }
         case .headers(var frame):
             guard let connection else { break }
             self.connection = nil
@@ -78,28 +70,6 @@ final class CallGuard: ChannelDuplexHandler {
         }
         if case .headers = unwrapOutboundIn(data) { hasSentHeaders = true }
         context.write(data, promise: promise)
-    }
-
-    /// The size of the first message that begins in these bytes and is over the limit.
-    private func sizeOverLimit(in bytes: ByteBufferView) -> Int? {
-        var position = bytes.startIndex
-        while position < bytes.endIndex {
-            if messageLeft > 0 {
-                let passed = min(messageLeft, bytes.endIndex - position)
-                messageLeft -= passed
-                position += passed
-                continue
-            }
-            if prefixCount > 0 { length = length << 8 | Int(bytes[position]) }
-            prefixCount += 1
-            position += 1
-            guard prefixCount == Self.prefixSize else { continue }
-            if length > messageSizeMax { return length }
-            messageLeft = length
-            length = 0
-            prefixCount = 0
-        }
-        return nil
     }
 
     private func refuse(_ context: ChannelHandlerContext, _ size: Int) {

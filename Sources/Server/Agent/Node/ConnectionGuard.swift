@@ -75,7 +75,7 @@ final class ConnectionGuard: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         // Later handlers must see the connection open before they see it close.
         context.fireChannelActive()
-        if let refusal = connections.open(peer) {
+        if let refusal = connections.open(peer, isGRPC: true) {
             logger.warning(
                 "connection rejected", metadata: metadata(context, reason: refusal.rawValue))
             clients.noteRefusal(
@@ -196,7 +196,7 @@ final class ConnectionGuard: ChannelInboundHandler {
         phase = nil
         if isCounted {
             isCounted = false
-            connections.close(peer)
+            connections.close(peer, isGRPC: true)
         }
     }
 

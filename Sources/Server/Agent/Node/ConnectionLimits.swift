@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import Sockets
 internal import Synchronization
 
@@ -17,10 +18,14 @@ final class ConnectionLimits: Sendable {
 
     private struct State {
         var total = 0
+        var grpcCount = 0
         var byPeer: [Peer: Int] = [:]
         var perAddressMax: Int
         var totalMax: Int
     }
+
+    /// The gRPC connections that other protocols cannot take away, so that commands get through.
+    private static let grpcReserve = 16
 
     private let state: Mutex<State>
 
@@ -39,29 +44,42 @@ final class ConnectionLimits: Sendable {
     /// The number of open connections.
     var count: Int { state.withLock { $0.total } }
 
+    /// How much of the total is in use.
+    var usage: LimitUsage {
+        let (total, totalMax) = state.withLock { ($0.total, $0.totalMax) }
+        return LimitUsage(
+            "limits.connection.total", used: total, of: totalMax,
+            remedy: "Raise limits.connection.total and the limit of open files.")
+    }
+
     /// Whether another connection from an address would be accepted.
     func hasRoom(for peer: Peer) -> Bool {
         state.withLock { $0.total < $0.totalMax && $0.byPeer[peer, default: 0] < $0.perAddressMax }
     }
 
     /// Counts a new connection, or returns why it is refused.
-    func open(_ peer: Peer) -> Refusal? {
+    func open(_ peer: Peer, isGRPC: Bool = false) -> Refusal? {
         state.withLock { state in
-            if state.total >= state.totalMax { return .total }
             let count = state.byPeer[peer, default: 0]
-            if count >= state.perAddressMax { return .perAddress }
+            let reserve = min(Self.grpcReserve, state.totalMax, state.perAddressMax)
+            if !isGRPC || state.grpcCount >= reserve {
+                if state.total >= state.totalMax { return .total }
+                if count >= state.perAddressMax { return .perAddress }
+            }
+            if isGRPC { state.grpcCount += 1 }
             state.total += 1
             state.byPeer[peer] = count + 1
             return nil
         }
     }
 
-    /// Ends the count of a connection that ``open(_:)`` counted.
-    func close(_ peer: Peer) {
+    /// Ends the count of a connection that ``open(_:isGRPC:)`` counted.
+    func close(_ peer: Peer, isGRPC: Bool = false) {
         state.withLock { state in
             guard let count = state.byPeer[peer] else {
                 preconditionFailure("a connection was closed that was not open")
             }
+            if isGRPC { state.grpcCount -= 1 }
             state.total -= 1
             state.byPeer[peer] = count > 1 ? count - 1 : nil
         }

@@ -10,13 +10,19 @@ internal import Dispatch
 struct HeapTrimmer {
     /// Less is not worth the faults when the pages are used again.
     private static let unusedMax = 64 << 20
+    /// The memory limit below which the heap's free pages could endanger it.
+    private static let tightLimit = 2 << 30
 
     private let timer: any DispatchSourceTimer
 
-    init() {
+    /// Starts trimming for a limit of the process, which is 0 if there is none.
+    init(memoryLimit: Int) {
+        let isTight = (1..<Self.tightLimit).contains(memoryLimit)
+        let (seconds, unusedMax) = isTight ? (1.0, memoryLimit / 32) : (10, Self.unusedMax)
+        if isTight { cordwood_map_allocations(memoryLimit / 128) }
         timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "cordwood.heap"))
-        timer.schedule(deadline: .now() + 10, repeating: 10, leeway: .seconds(1))
-        timer.setEventHandler { cordwood_trim_heap(Self.unusedMax) }
+        timer.schedule(deadline: .now() + seconds, repeating: seconds, leeway: .milliseconds(100))
+        timer.setEventHandler { cordwood_trim_heap(unusedMax) }
         timer.activate()
     }
 

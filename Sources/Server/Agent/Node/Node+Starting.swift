@@ -93,6 +93,7 @@ extension Node {
         let (settings, loops, connections) = (parts.settings, network.loops, network.connections)
         let bound = BoundAddress(advertised: settings.listen.grpcAdvertise)
         publishClientPorts(of: settings, to: parts.broker, logger: parts.logger)
+        parts.broker.limits.watchConnections { connections.usage }
         let login = passwordLogin(of: parts.broker)
         let services = LogServices.make(
             broker: parts.broker, settings: parts.serviceSettings(at: bound, network.readiness),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 public import Disk
 internal import Dispatch
 public import Faults
@@ -33,7 +34,7 @@ public enum NodeRunner {
         reload: SettingsReload? = nil, onReady: @Sendable (Node) -> Void
     ) async throws(Fault) {
         try await run(
-            reload: reload, logger: logger,
+            reload: reload, memoryLimit: settings.memory.limit, logger: logger,
             start: { stopper throws(Fault) in
                 [
                     try await Node.start(
@@ -59,7 +60,7 @@ public enum NodeRunner {
         onReady: @Sendable ([Node]) -> Void, onStop: @escaping @Sendable () -> Void
     ) async throws(Fault) {
         try await run(
-            reload: nil, logger: logger, onStop: onStop,
+            reload: nil, memoryLimit: settings[0].memory.limit, logger: logger, onStop: onStop,
             start: { _ throws(Fault) in
                 try await NodeCluster.start(
                     settings, fileSystem: fileSystem, logger: logger, output: output)
@@ -82,7 +83,8 @@ public enum NodeRunner {
     }
 
     private static func run(
-        reload: SettingsReload?, logger: Logger, onStop: @escaping @Sendable () -> Void = {},
+        reload: SettingsReload?, memoryLimit: Int, logger: Logger,
+        onStop: @escaping @Sendable () -> Void = {},
         start: (Stopper) async throws(Fault) -> [Node], onReady: ([Node]) async -> Void
     ) async throws(Fault) {
         // Writing to a closed pipe or socket must return an error instead of ending the process.
@@ -97,7 +99,7 @@ public enum NodeRunner {
                 stopper.receive(number)
             }
         }
-        let trimmer = HeapTrimmer()
+        let trimmer = HeapTrimmer(memoryLimit: memoryLimit)
         defer {
             signals.cancel()
             trimmer.cancel()

@@ -40,7 +40,7 @@ enum TransportSettings {
                     allowWithoutCalls: true)))
         // Small responses share a write: fewer system calls for a delay of up to 0.1 ms.
         connection.flushCoalescing = .init(maxFlushDelay: .microseconds(100), maxBytes: 64 << 10)
-        let guardLimits = guardLimits(limits)
+        let (guardLimits, memory) = (guardLimits(limits), callers.memory)
         return Node.Transport.Config(
             // Clients compress the batches themselves; a compressed message could exceed its limit
             // when it is decompressed.
@@ -48,9 +48,8 @@ enum TransportSettings {
             connection: connection,
             http2: Config.HTTP2(
                 maxFrameSize: ControlFrameGuard.payloadSizeMax,
-                // Bytes that a client may have in flight: enough for 1 GB/s at a round trip of 1
-                // ms.
-                targetWindowSize: 1 << 20,
+                // No budget counts these bytes; 1 MiB allows 1 GB/s at a round trip of 1 ms.
+                targetWindowSize: min(max(memory.grpcRequests.limit / 256, 64 << 10), 1 << 20),
                 maxConcurrentStreams: limits.streams),
             rpc: Config.RPC(maxRequestPayloadSize: limits.messageBytes),
             channelDebuggingCallbacks: Config.ChannelDebuggingCallbacks(
@@ -59,6 +58,7 @@ enum TransportSettings {
                     channel.eventLoop.makeCompletedFuture {
                         // Before the transport's handlers, to see every byte that comes in.
                         try channel.pipeline.syncOperations.addHandlers(
+                            memory.stallWatch(logger),
                             ConnectionGuard(
                                 peer: channel.remoteAddress, limits: guardLimits,
                                 connections: connections, clients: clients, logger: logger),
@@ -74,6 +74,7 @@ enum TransportSettings {
                             preconditionFailure("a stream belongs to a connection")
                         }
                         let caller = try connection.handler(type: ConnectionCaller.self)
+                        try callers.meter(channel, logger: logger)
                         try channel.pipeline.syncOperations.addHandler(
                             CallGuard(
                                 connection: caller.number, client: caller.clientOfFirstCall(),
@@ -92,5 +93,14 @@ enum TransportSettings {
             silence: TimeAmount(limits.keepaliveTime + limits.keepaliveTimeout + .seconds(1)),
             age: TimeAmount(limits.connectionAge),
             grace: TimeAmount(limits.connectionGrace))
+    }
+}
+
+extension ServerMemory {
+    /// The handler that closes a connection which holds responses without reading them.
+    func stallWatch(_ logger: Logger) -> StallWatch {
+        StallWatch(limit: settings.stallMax, logger: logger) { [responses] in
+            responses.waitingCount > 0
+        }
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
+
 /// Settings with the source of each value.
 public struct LoadedSettings: Sendable, Equatable {
     /// The settings.
@@ -25,6 +27,51 @@ public struct LoadedSettings: Sendable, Equatable {
         let limits = settings.limits
         settings.limits.recordBytes = min(limits.recordBytes, max(limits.queueBytes, 4 << 20))
         entries[place].value = SettingText.text(bytes: settings.limits.recordBytes)
+    }
+
+    /// Gives the sizes that are not set their parts of `memory.limit`.
+    ///
+    /// - Parameters:
+    ///   - available: The limit if that is not set; without it the sizes keep their defaults.
+    ///   - serverCount: The servers that share the process.
+    mutating func divideMemory(available: Int?, serverCount: Int, besides set: Set<String>) {
+        guard let whole = settings.memory.limit > 0 ? settings.memory.limit : available else {
+            return
+        }
+        settings.memory.limit = max((whole >> 20) << 20, SettingsTable.memoryLimits.lowerBound)
+        let limit = max(whole / serverCount, SettingsTable.memoryLimits.lowerBound)
+        for definition in SettingsTable.definitions where !set.contains(definition.key) {
+            if let share = definition.share {
+                settings[keyPath: share.path] = share.size(of: limit)
+            }
+        }
+        if !set.contains("kafka.limits.request") {
+            let record = settings.limits.recordBytes + (1 << 20)
+            settings.kafka.requestBytes = max(settings.kafka.requestBytes, record)
+        }
+        // Earlier releases counted the responses of Kafka clients in that setting.
+        if set.contains("kafka.limits.total"), !set.contains("memory.responses") {
+            settings.memory.responseBytes = min(
+                settings.memory.responseBytes, settings.kafka.totalBytes)
+        }
+        for definition in SettingsTable.definitions
+        where definition.share != nil || definition.key == "memory.limit" {
+            guard let place = entries.firstIndex(where: { $0.key == definition.key }) else {
+                continue
+            }
+            entries[place].value = definition.read(settings)
+        }
+    }
+
+    /// The warning if the budgets leave less than an eighth of `memory.limit` to the rest of the process.
+    var memoryWarning: String? {
+        let shares = SettingsTable.definitions.compactMap(\.share).filter(\.isBudget)
+        let (sum, limit) = (
+            shares.reduce(0) { $0 + settings[keyPath: $1.path] }, settings.memory.limit
+        )
+        guard limit > 0, sum > limit / 8 * 7 else { return nil }
+        return "the memory budgets add up to \(SettingText.text(bytes: sum)), more than 7/8 of "
+            + "memory.limit (\(SettingText.text(bytes: limit))). Set them to auto, or raise the limit."
     }
 }
 

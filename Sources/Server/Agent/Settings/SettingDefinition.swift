@@ -30,6 +30,8 @@ struct SettingDefinition: Sendable {
     private(set) var isReloaded = false
     /// Whether the cluster's status compares the value between servers.
     private(set) var isShared = false
+    /// The part of `memory.limit` that `auto`, the default, stands for; `nil` for other keys.
+    private(set) var share: MemoryShare?
     /// Returns the value as text.
     let read: @Sendable (Settings) -> String
     /// Parses a text and sets the value.
@@ -173,6 +175,23 @@ extension SettingDefinition {
             render: SettingText.text(bytes:),
             parse: { SettingText.bytes($0).flatMap { range.contains($0) ? $0 : nil } })
     }
+
+    /// A key that takes a size in bytes, or `auto` for a part of `memory.limit`.
+    static func share(
+        _ key: String, _ path: SettingPath<Int>, in range: ClosedRange<Int>, oneIn divisor: Int,
+        atMost sizeMax: Int? = nil, isBudget: Bool = true, about: String
+    ) -> Self {
+        let share = MemoryShare(path: path, divisor: divisor, sizeMax: sizeMax, isBudget: isBudget)
+        var definition = Self(
+            key, path, range: "size, \(text(range, SettingText.text(bytes:))), or auto",
+            about: "\(about) \(share.description)", render: SettingText.text(bytes:),
+            parse: { SettingText.bytes($0).flatMap { range.contains($0) ? $0 : nil } })
+        definition.share = share
+        return definition
+    }
+
+    /// The default as it is written in the file.
+    func defaultText(in defaults: Settings) -> String { share == nil ? read(defaults) : "auto" }
 
     /// A key that takes a duration.
     static func duration(

@@ -58,6 +58,8 @@ public struct Settings: Sendable, Equatable {
     public var disk = DiskSettings()
     /// The resources of log compaction.
     public var compaction = CompactionResources()
+    /// The memory limit and its budgets.
+    package var memory = MemorySettings()
     /// Limits for clients.
     public var limits = LimitSettings()
     /// The level and format of the log.
@@ -305,6 +307,7 @@ extension Settings {
         broker.replaceAfterMilliseconds = replaceAfter.milliseconds
         broker.copyBytesPerSecond = copyBytesPerSecond
         broker.featureLevelMax = featureLevelMax
+        broker.memory = memory
         broker.sharedSettings = SharedSettings(shared)
         return broker
     }

@@ -27,6 +27,9 @@ public struct SettingsLoader: Sendable {
     public var home: String?
     /// The defaults: ``Settings/init()`` for `serve`, ``Settings/development`` for `dev`.
     public var defaults: Settings
+    /// The default of `memory.limit`; `nil` where the process is somebody else's.
+    var availableMemory: Int?
+    private var serverCount = 1
 
     /// A loader with these sources.
     public init(
@@ -39,6 +42,13 @@ public struct SettingsLoader: Sendable {
         home = environment["HOME"]
         self.file = file
         self.defaults = defaults
+    }
+
+    /// The loader for a process that runs nothing but servers, which may use its memory.
+    package func owningProcess(serverCount: Int = 1) -> Self {
+        var loader = self
+        (loader.availableMemory, loader.serverCount) = (MachineMemory().limit, max(1, serverCount))
+        return loader
     }
 
     /// Returns the settings.
@@ -60,10 +70,12 @@ public struct SettingsLoader: Sendable {
 
     /// Returns a message for each value that is probably a mistake, but does not stop a start.
     ///
-    /// These are invalid or unsupported variables of OpenTelemetry, and placeholders.
+    /// These are invalid or unsupported variables of OpenTelemetry, placeholders, and budgets that
+    /// exceed the memory limit.
     public func warnings() -> [String] {
         let loaded = read().loaded
         return loaded.settings.telemetry.variables.warnings
+            + (loaded.memoryWarning.map { [$0] } ?? [])
             + loaded.entries.filter { Self.hasPlaceholder($0.value) }.map {
                 "\($0.source): \($0.key) is '\($0.value)'. \(Self.placeholderNote)"
             }
@@ -97,6 +109,7 @@ public struct SettingsLoader: Sendable {
         var settings = defaults
         settings.telemetry.variables = openTelemetry
         var entries: [LoadedSettings.Entry] = []
+        var set: Set<String> = []
         for definition in definitions {
             var source = SettingSource.defaults
             do {
@@ -105,7 +118,10 @@ public struct SettingsLoader: Sendable {
                     let text =
                         definition.isPath
                         ? try expanded(found.text) : String(trimming: found.text.utf8)
-                    try definition.write(text, &settings)
+                    if definition.share == nil || text.lowercased() != "auto" {
+                        try definition.write(text, &settings)
+                        set.insert(definition.key)
+                    }
                 }
             } catch {
                 faults.append(refusal(of: definition, at: source, error, in: layers))
@@ -115,6 +131,7 @@ public struct SettingsLoader: Sendable {
         }
         var loaded = LoadedSettings(settings: settings, entries: entries)
         loaded.fitRecordLimitToQueue()
+        loaded.divideMemory(available: availableMemory, serverCount: serverCount, besides: set)
         // Check the rules between values only if each value is valid by itself.
         return (loaded, faults.isEmpty ? SettingsRules.broken(in: loaded) : faults)
     }

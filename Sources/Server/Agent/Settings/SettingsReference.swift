@@ -32,7 +32,7 @@ public enum SettingsReference {
                 lines += wrap(definition.about, width: 88 - margin.count)
                     .map { "\(margin)# \($0)" }
                 lines.append("\(margin)# \(definition.variable): \(definition.range)")
-                let value = yaml(definition.read(defaults))
+                let value = yaml(definition.defaultText(in: defaults))
                 lines.append("\(margin)\(words[words.count - 1]): \(value)")
             }
         }
@@ -79,8 +79,8 @@ public enum SettingsReference {
         for section in sections {
             lines += ["", "## \(section.title)"]
             for definition in section.definitions {
-                let value = definition.read(defaults)
-                let other = definition.read(development)
+                let value = definition.defaultText(in: defaults)
+                let other = definition.defaultText(in: development)
                 let note = value == other ? "" : "; `\(other)` with `cordwood dev`"
                 lines += [
                     "", "### `\(definition.key)`", "",

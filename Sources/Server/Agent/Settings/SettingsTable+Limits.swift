@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Sasl
 
 extension SettingsTable {
@@ -31,8 +32,9 @@ extension SettingsTable {
                 the client disables this.
                 """
         ).shared.reloaded,
-        .size(
-            "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30),
+        .share(
+            "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30), oneIn: 8,
+            atMost: 100 << 20, isBudget: false,
             about: "Maximum request size. A connection that declares a larger request is closed."
         ).reloaded,
         .size(
@@ -42,18 +44,20 @@ extension SettingsTable {
                 that exceeds it is still returned in full.
                 """
         ).reloaded,
-        .size(
+        .share(
             "kafka.limits.connection", \.kafka.connectionBytes, in: (64 << 10)...(1 << 30),
+            oneIn: 64, atMost: 16 << 20, isBudget: false,
             about: """
                 Maximum size of in-flight requests per connection. Above it, the server stops \
                 reading from the connection until some requests complete.
                 """
         ).reloaded,
-        .size(
-            "kafka.limits.total", \.kafka.totalBytes, in: (1 << 20)...(64 << 30),
+        .share(
+            "kafka.limits.total", \.kafka.totalBytes, in: (1 << 20)...(64 << 30), oneIn: 8,
+            atMost: 512 << 20,
             about: """
-                Maximum size of in-flight requests on all connections. Above it, the server stops \
-                reading requests until usage falls to half.
+                Maximum size of in-flight requests on all connections. Above it, large requests wait \
+                before they are read. If it is set, it also caps the default of memory.responses.
                 """),
         .milliseconds(
             "kafka.groups.session.min", \.kafka.groupSessionMin, in: 100...3_600_000,
@@ -107,7 +111,8 @@ extension SettingsTable {
             "kafka.transactions.ids", \.kafka.transactionalIDs, in: 1...10_000_000,
             about: """
                 Maximum number of transactional ids per coordinator. A cluster has eight \
-                coordinators, a standalone server one. Producers with additional ids are rejected.
+                coordinators, a standalone server one. At the limit, a new id evicts one that has been \
+                idle for limits.producer.idle, or is rejected.
                 """
         ).shared,
     ]
@@ -155,7 +160,10 @@ extension SettingsTable {
         ).reloaded,
         .count(
             "limits.connection.total", \.limits.connections, in: 1...1_000_000,
-            about: "Maximum number of connections. Additional connections are closed immediately."
+            about: """
+                Maximum number of connections. Additional connections are closed immediately, \
+                except that 16 gRPC connections are always possible for administration.
+                """
         ).reloaded,
         .duration(
             "limits.connection.idle", \.limits.connectionIdle,
@@ -175,6 +183,20 @@ extension SettingsTable {
                 Grace period for active calls after the client is asked to reconnect. Remaining \
                 calls then fail with UNAVAILABLE, and Cordwood clients resume on another \
                 connection.
+                """),
+        .duration(
+            "limits.connection.stall", \.memory.stallMax, in: .seconds(1)...(.seconds(86_400)),
+            about: """
+                How long a client that neither reads its responses nor completes a gRPC request \
+                may hold memory that others wait for. Its call or connection is then closed.
+                """),
+        .duration(
+            "limits.producer.idle", \.memory.producerIdleMin,
+            in: .seconds(1)...(.seconds(7 * 86_400)),
+            about: """
+                How long an idle idempotent producer or transactional id is kept even if its table \
+                is full. It must exceed the producers' delivery.timeout.ms, or a retry may be \
+                stored twice.
                 """),
         .duration(
             "limits.handshake", \.limits.handshake, in: .milliseconds(10)...(.seconds(600)),

@@ -24,6 +24,7 @@ enum SettingsTable {
         Section(title: "Topics", definitions: topics),
         Section(title: "Disk", definitions: disk),
         Section(title: "Compaction", definitions: compaction),
+        Section(title: "Memory", definitions: memory),
         Section(title: "Limits", definitions: limits),
         Section(title: "Logs", definitions: logs),
         Section(title: "Metrics", definitions: metrics),
@@ -199,8 +200,9 @@ enum SettingsTable {
     ]
 
     private static let compaction: [SettingDefinition] = [
-        .size(
-            "compaction.memory", \.compaction.memoryBytes, in: (64 << 10)...(64 << 30),
+        .share(
+            "compaction.memory", \.compaction.memoryBytes, in: (64 << 10)...(64 << 30), oneIn: 10,
+            atMost: 128 << 20,
             about: """
                 Memory for a compaction pass. A quarter, at most 24 MiB, is reserved for buffers, \
                 which need about 16 MiB. The rest holds the key table, at 23 bytes per key. If the \

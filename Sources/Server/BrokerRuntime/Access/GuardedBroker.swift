@@ -6,6 +6,7 @@ public import ClusterCore
 internal import ControlCore
 public import Faults
 public import Meters
+package import PartitionRuntime
 public import Records
 internal import Synchronization
 public import Traces
@@ -61,6 +62,12 @@ public struct GuardedBroker: Sendable {
             by: scope(of: Caller(principal: claimed, host: host), request: request)
         ) { Decision(reason: .noRule) }
     }
+
+    /// The budgets of the server's connections.
+    package var memory: ServerMemory { broker.memory }
+
+    /// Whether idempotent producers get no ids, since their table is full.
+    package var refusesProducers: Bool { broker.limits.refusesProducers }
 
     /// The server's ports for clients.
     public var clientPorts: [ServerReport.ClientPort] {

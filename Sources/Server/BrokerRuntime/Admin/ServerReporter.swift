@@ -23,6 +23,7 @@ final class ServerReporter: Sendable {
     private let queries: PartitionQueries
     private let access: AccessDirectory
     private let groups: GroupCoordinator
+    private let limits: ServerLimits
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
     private let members: ServerRegistry?
@@ -32,13 +33,15 @@ final class ServerReporter: Sendable {
 
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
-        groups: GroupCoordinator, clients: ClientTable, gossip: (any ServerGossip)?,
+        groups: GroupCoordinator, clients: ClientTable, limits: ServerLimits,
+        gossip: (any ServerGossip)?,
         members: ServerRegistry?
     ) {
         self.settings = settings
         self.queries = queries
         self.access = access
         self.groups = groups
+        self.limits = limits
         self.gossip = gossip
         self.members = members
         queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report)
@@ -131,6 +134,7 @@ final class ServerReporter: Sendable {
         report.sharedSettings = settings.sharedSettings.values
         report.add(replicas.cleanings)
         report.copies = queries.peers.link.refusedCopies
+        report.limits = limits.tables
         return report
     }
 

@@ -50,7 +50,8 @@ extension Broker {
 
     /// Allocates a producer id that is never reused.
     public func allocateProducerID() async throws(Fault) -> Int64 {
-        try await control.request { $0.producerIDs.allocate(then: $1) }
+        try limits.requireRoomForProducer()
+        return try await control.request { $0.producerIDs.allocate(then: $1) }
     }
 
     // MARK: Partitions

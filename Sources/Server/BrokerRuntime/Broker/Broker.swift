@@ -47,6 +47,10 @@ public final class Broker: Sendable {
     /// Watches the requests of clients.
     public let requests: RequestWatch
 
+    /// The budgets of the server's connections.
+    package let memory: ServerMemory
+    package let limits: ServerLimits
+
     let layout: StoreLayout
     let control: ControlPlane
     let view: SharedView
@@ -114,7 +118,7 @@ public final class Broker: Sendable {
         let groups = GroupCoordinator(
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
             transactions: settings.transactions, snapshotSizeMin: settings.groupSnapshotBytes,
-            logger: logger)
+            memory: settings.memory, logger: logger)
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
@@ -170,10 +174,11 @@ public final class Broker: Sendable {
         clients = ClientTable(clock: disk.clock)
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
+        memory = ServerMemory(settings.memory)
+        limits = ServerLimits(settings, memory: memory, replicas: replicas, groups: groups)
         reporter = ServerReporter(
             settings, queries: queries, access: access, groups: groups, clients: clients,
-            gossip: gossip,
-            members: members)
+            limits: limits, gossip: gossip, members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(
             control: control, access: access, reporter: reporter, logger: logger)

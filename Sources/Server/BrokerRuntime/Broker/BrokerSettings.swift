@@ -6,7 +6,7 @@ internal import CommitLog
 internal import ControlCore
 public import GroupCore
 internal import HostCore
-internal import PartitionRuntime
+package import PartitionRuntime
 public import TransactionCore
 
 /// A topic's settings, with Kafka's names where Kafka has them.
@@ -71,6 +71,7 @@ public struct BrokerSettings: Sendable, Equatable {
     /// Least growth of the metadata log, in bytes, before a new snapshot of its state: 1 KiB to
     /// 2 GiB.
     public var metadataSnapshotBytes: Int = 1 << 20
+    package var memory = MemorySettings()
 
     /// The default settings.
     public init() {}
@@ -115,6 +116,7 @@ public struct BrokerSettings: Sendable, Equatable {
         settings.housekeepingMilliseconds = housekeepingMilliseconds
         settings.copyBytesPerSecond = copyBytesPerSecond
         settings.leaderPauseMilliseconds = leaderPauseMilliseconds
+        settings.memory = memory
         return settings
     }
 }

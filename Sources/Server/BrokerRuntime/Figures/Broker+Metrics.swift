@@ -20,7 +20,7 @@ extension Broker {
         meters.registry.add(to: &page)
         addPartitions(to: &page)
         await addReplicas(to: &page)
-        await addGroups(to: &page)
+        limits.add(to: &page)
         await addTransactions(to: &page)
         await addDisk(to: &page)
         let spans = requests.traces.counts
@@ -30,6 +30,8 @@ extension Broker {
         for (language, count) in clients.connectionCounts {
             page.add(.connections, Double(count), [language])
         }
+        // Last, since the groups alone can reach the limit of series.
+        await addGroups(to: &page)
     }
 
     private func addPartitions(to page: inout MetricPage) {
@@ -110,7 +112,24 @@ extension Broker {
     }
 
     private func addGroups(to page: inout MetricPage) async {
-        for lag in await groupLags() {
+        let lags = await groups.lags(at: serverNumber, countMax: .max)
+        // Keyed by bytes, because `String` equality would merge two spellings of a group's id.
+        var totals: [[UInt8]: (records: Int64, milliseconds: Int64)] = [:]
+        for lag in lags {
+            let key = Array(lag.group.utf8)
+            let total = totals[key] ?? (0, 0)
+            totals[key] = (
+                total.records + lag.lagRecords, max(total.milliseconds, lag.lagMilliseconds)
+            )
+        }
+        page.allow(moreSeries: 2 * totals.count)
+        for (key, total) in totals.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            let group = [String(decoding: key, as: UTF8.self)]
+            page.add(.groupTotalLagRecords, Double(total.records), group)
+            page.add(.groupMaxLagSeconds, Double(total.milliseconds) / 1000, group)
+        }
+        page.add(.droppedSeries, Double(2 * max(0, lags.count - Self.groupLagsMax)))
+        for lag in lags.prefix(Self.groupLagsMax) {
             let labels = [lag.group, lag.topic, "\(lag.partition)"]
             page.add(.groupLagRecords, Double(lag.lagRecords), labels)
             page.add(.groupLagSeconds, Double(lag.lagMilliseconds) / 1000, labels)

@@ -53,9 +53,13 @@ final class GroupLags: Sendable {
     }
 
     /// The lags in the partitions that this server leads, sorted by group, topic and partition.
-    func figures(local: @escaping LocalPositions) async -> [GroupLagFigure] {
+    func figures(countMax: Int = .max, local: @escaping LocalPositions) async -> [GroupLagFigure] {
+        var positions = await positions(local: local)
+        if positions.count > countMax {
+            positions.sort { ($0.group, $0.partition) < ($1.group, $1.partition) }
+        }
         var figures: [GroupLagFigure] = []
-        for position in await positions(local: local) {
+        for position in positions.prefix(countMax) {
             if let figure = await figure(of: position) { figures.append(figure) }
         }
         return figures.sorted {
@@ -80,15 +84,12 @@ final class GroupLags: Sendable {
 
     /// The committed offsets in the partitions that this server leads.
     func positions(local: @escaping LocalPositions) async -> [GroupPosition] {
-        var positions = await withTaskGroup(of: [GroupPosition].self) { group in
+        await withTaskGroup(of: [GroupPosition].self) { group in
             for part in 0..<partCount {
                 group.addTask { await self.positions(ofPart: part, local: local) }
             }
             return await group.reduce(into: []) { $0 += $1 }
         }
-        guard positions.count > GroupCoordinator.lagsMax else { return positions }
-        positions.sort { ($0.group, $0.partition) < ($1.group, $1.partition) }
-        return Array(positions.prefix(GroupCoordinator.lagsMax))
     }
 
     private func positions(ofPart part: Int, local: LocalPositions) async -> [GroupPosition] {

@@ -49,7 +49,7 @@ public final class GroupCoordinator: Sendable {
     let layout: Layout
     /// The outcomes of the transactions that were coordinated here.
     let counters = TransactionCounters()
-    private let settings: PartitionCoordinator.Settings
+    let settings: PartitionCoordinator.Settings
     private let logger: Logger
     private let state: Mutex<State>
     /// Held during a move, so only by threads that may block.
@@ -57,11 +57,19 @@ public final class GroupCoordinator: Sendable {
 
     /// A coordinator that serves no group before ``start(replicas:topics:areMoving:)``.
     ///
-    /// - Parameter snapshotSizeMin: Least growth of a log in bytes before a snapshot is written.
+    /// - Parameters:
+    ///   - snapshotSizeMin: Least growth of a log in bytes before a snapshot is written.
+    ///   - memory: Is divided among all coordinators, since one server may come to run them all.
     package init(
         layout: Layout, settings: GroupSettings, transactions: TransactionSettings = .init(),
-        snapshotSizeMin: Int, logger: Logger
+        snapshotSizeMin: Int, memory: MemorySettings = MemorySettings(), logger: Logger
     ) {
+        var (settings, transactions) = (settings, transactions)
+        settings.footprintMax = memory.groupBytes / layout.partCount
+        transactions.idleMin = memory.producerIdleMilliseconds
+        transactions.idsMax = min(
+            transactions.idsMax,
+            memory.transactionBytes / layout.partCount / TransactionSettings.idSize)
         self.layout = layout
         self.settings = .init(
             groups: settings, transactions: transactions, snapshotSizeMin: snapshotSizeMin)
@@ -135,6 +143,14 @@ public final class GroupCoordinator: Sendable {
     /// The reason why a standalone server cannot read its log; in a cluster the replicas report damage.
     package var loadFailure: Fault? {
         layout.ownLogs.isEmpty ? nil : coordinators.first?.loadFailure
+    }
+
+    /// The tables of the coordinators here, and the limits of each.
+    package var loads: (all: [CoordinatorLoad], groups: GroupSettings, idsMax: Int) {
+        (
+            coordinators.map { $0.load.withLock { $0 } }, settings.groups,
+            settings.transactions.idsMax
+        )
     }
 
     /// Deletes the offsets that were committed for a topic.

@@ -9,6 +9,7 @@ internal import Participation
 internal import PartitionRuntime
 internal import Records
 internal import Replication
+internal import Synchronization
 internal import Threading
 internal import TransactionCore
 
@@ -28,6 +29,7 @@ struct GroupThread {
     private var effects: [JointNode.Effect] = []
     /// The version of the topics that the node has; `nil` unless the log was loaded.
     private var topicsVersion: UInt64?
+    private var tables = CoordinatorLoad()
 
     /// The longest wait for a command, in milliseconds.
     private static let waitMax: Int64 = 60_000
@@ -48,6 +50,7 @@ struct GroupThread {
     mutating func run() {
         load()
         while !node.hasEnded {
+            publishLoad()
             for command in coordinator.queue.takeAll(waiting: waitMilliseconds()) {
                 carryOut(command)
             }
@@ -60,6 +63,19 @@ struct GroupThread {
     private var now: GroupTime {
         let time = clock.time
         return GroupTime(time, clocks: coordinator.topics.clocks(time.milliseconds))
+    }
+
+    private mutating func publishLoad() {
+        let wasRefusing = tables.refusesNewGroups
+        tables.follow(node.core.groups, node.core.transactions, at: clock.monotonic())
+        coordinator.load.withLock { [tables] in $0 = tables }
+        guard tables.refusesNewGroups, !wasRefusing else { return }
+        logger.warning(
+            "a coordinator is full and refuses new consumer groups",
+            metadata: [
+                "groups": "\(tables.groupCount)",
+                "hint": "Delete unused groups, or raise memory.groups.",
+            ])
     }
 
     private func waitMilliseconds() -> Int {

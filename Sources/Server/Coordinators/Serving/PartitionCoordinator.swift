@@ -75,6 +75,8 @@ final class PartitionCoordinator: Sendable {
     let settings: Settings
     let counters: TransactionCounters
     let logger: Logger
+    /// The tables after the thread's last turn.
+    let load = Mutex(CoordinatorLoad())
     private let state = Mutex(State())
     private let thread = Mutex<DedicatedThread?>(nil)
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
-internal import CommitLog
+package import CommitLog
 internal import Disk
 package import Faults
 package import HostCore
@@ -71,13 +71,19 @@ package final class ReplicaManager: Sendable {
         self.shards = shards
         commons = NodeCommons(
             shardCount: router.count, journal: SharedJournal(journal, locks: SystemLock.make),
-            wal: wal, copyBytesPerSecond: settings.copyBytesPerSecond, locks: SystemLock.make)
+            wal: wal, copyBytesPerSecond: settings.copyBytesPerSecond,
+            producers: ProducerTally(
+                countMax: settings.memory.producerBytes / ProducerTally.producerSize,
+                idleMin: settings.memory.producerIdleMilliseconds), locks: SystemLock.make)
         startShards(settings, hasPeers: hasPeers)
     }
 
     private func startShards(_ settings: StorageSettings, hasPeers: Bool) {
         var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
         nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
+        let replication = settings.memory.replicationBytes
+        nodeSettings.cacheBytesMax = min(nodeSettings.cacheBytesMax, replication / 4)
+        nodeSettings.waitingBytesMax = min(nodeSettings.waitingBytesMax, replication / 8)
         var cleaner = settings.cleaner
         cleaner.limits.freeMin = settings.diskCriticalBytes
         for (number, shard) in shards.enumerated() {
@@ -89,6 +95,9 @@ package final class ReplicaManager: Sendable {
             shard.start(LogThread(shard, host: host, chores: chores, settings: settings))
         }
     }
+
+    /// The idempotent producers of all replicas.
+    package var producers: ProducerTally { commons.producers.with { $0 } }
 
     /// Lets the replicas run.
     package func release() {

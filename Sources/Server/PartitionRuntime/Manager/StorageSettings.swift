@@ -28,6 +28,7 @@ package struct StorageSettings: Sendable, Equatable {
     package var leaderPauseMilliseconds: Int64 = 60_000
     /// The memory, the rate and the interval of compaction.
     package var cleaner = CleanerSettings()
+    package var memory = MemorySettings()
 
     /// The default settings.
     package init() {}

@@ -73,9 +73,19 @@ extension Partition {
     public func read(from offset: Offset, bytesMax: Int, isolation: Isolation) async throws(Fault)
         -> FetchedBatches
     {
+        try await read(
+            from: offset, bytesMax: bytesMax, isolation: isolation, into: BatchMemory.heap)
+    }
+
+    /// Reads like ``read(from:bytesMax:isolation:)``, into the caller's memory.
+    package func read(
+        from offset: Offset, bytesMax: Int, isolation: Isolation,
+        into memory: @escaping BatchMemory.Source
+    ) async throws(Fault) -> FetchedBatches {
         var next = offset
         while true {
-            let found = try await readStored(from: next, bytesMax: bytesMax, isolation: isolation)
+            let found = try await readStored(
+                from: next, bytesMax: bytesMax, isolation: isolation, into: memory)
             let visible = found.filtered(for: isolation)
             if found.isEmpty || !visible.isEmpty { return visible }
             guard !Task.isCancelled else {
@@ -95,7 +105,7 @@ extension Partition {
             guard let snapshot = try? snapshot(),
                 next < max(snapshot.markersEnd, snapshot.cleanOffset),
                 let found = try? await readOnce(
-                    from: next, bytesMax: 16 << 10, isolation: .committed)
+                    from: next, bytesMax: 16 << 10, isolation: .committed, into: BatchMemory.heap)
             else { break }
             var first: Offset?
             found.filtered(for: .committed).forEachBatch { batch in
@@ -108,12 +118,14 @@ extension Partition {
         return next
     }
 
-    private func readStored(from offset: Offset, bytesMax: Int, isolation: Isolation)
-        async throws(Fault) -> FetchedBatches
-    {
+    private func readStored(
+        from offset: Offset, bytesMax: Int, isolation: Isolation,
+        into memory: @escaping BatchMemory.Source
+    ) async throws(Fault) -> FetchedBatches {
         while true {
             do throws(Fault) {
-                return try await readOnce(from: offset, bytesMax: bytesMax, isolation: isolation)
+                return try await readOnce(
+                    from: offset, bytesMax: bytesMax, isolation: isolation, into: memory)
             } catch {
                 // Most repairs take one round trip. The sleep fails when the task is cancelled.
                 guard error == repairFault, withdrawal == nil,
@@ -123,18 +135,19 @@ extension Partition {
         }
     }
 
-    private func readOnce(from offset: Offset, bytesMax: Int, isolation: Isolation)
-        async throws(Fault) -> FetchedBatches
-    {
+    private func readOnce(
+        from offset: Offset, bytesMax: Int, isolation: Isolation,
+        into memory: @escaping BatchMemory.Source
+    ) async throws(Fault) -> FetchedBatches {
         // Reads near the tail find their bytes in memory, which saves two thread switches.
         if let cached = try readStored(
-            from: offset, bytesMax: bytesMax, isolation: isolation, mayBlock: false)
+            from: offset, bytesMax: bytesMax, isolation: isolation, mayBlock: false, into: memory)
         {
             return cached
         }
         let snapshot = try snapshot().limited(to: isolation)
         return try await disk.readers.run { () throws(Fault) in
-            try self.read(snapshot, from: offset, bytesMax: bytesMax, into: BatchMemory.heap)
+            try self.read(snapshot, from: offset, bytesMax: bytesMax, into: memory)
         }
     }
 

@@ -34,4 +34,7 @@ size_t cordwood_resident_memory(void);
 // Returns free memory of the heap to the system if more than `unused_max` bytes of it are resident.
 void cordwood_trim_heap(size_t unused_max);
 
+// Maps allocations from this size on by themselves, so that freeing returns them to the system.
+void cordwood_map_allocations(size_t size_min);
+
 #endif

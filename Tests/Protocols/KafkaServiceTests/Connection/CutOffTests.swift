@@ -52,7 +52,7 @@ struct CutOffTests {
             registry.begin(on: loop, logger: noLogger)
             try channel.pipeline.syncOperations.addHandler(
                 KafkaConnection(
-                    handlers: handlers, budget: ServerBudget(bytesMax: 1 << 20),
+                    handlers: handlers, budget: MemoryBudget(limit: 1 << 20),
                     registry: registry))
             return NIOLoopBound(registry, eventLoop: loop)
         }

@@ -42,7 +42,7 @@ struct DeepPipelineTests {
         let channel = try await NIOAsyncTestingChannel { channel in
             try channel.pipeline.syncOperations.addHandler(
                 KafkaConnection(
-                    handlers: handlers, budget: ServerBudget(bytesMax: 1 << 30),
+                    handlers: handlers, budget: MemoryBudget(limit: 1 << 30),
                     registry: ConnectionRegistry()))
         }
         try await channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1))

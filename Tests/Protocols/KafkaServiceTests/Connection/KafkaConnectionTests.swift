@@ -15,13 +15,13 @@ struct KafkaConnectionTests {
     /// Connections without sockets that share a budget.
     private final class Fixture {
         let handlers: RequestHandlers
-        let budget: ServerBudget
+        let budget: MemoryBudget
         let registry = ConnectionRegistry()
         private var channels: [EmbeddedChannel] = []
 
         init(_ handlers: RequestHandlers, budget bytes: Int) {
             self.handlers = handlers
-            budget = ServerBudget(bytesMax: bytes)
+            budget = MemoryBudget(limit: bytes)
         }
 
         /// Creates a connection, and a counter for its reads from the socket.
@@ -57,7 +57,7 @@ struct KafkaConnectionTests {
             try body(fixture)
             try fixture.end()
             // All reserved bytes were returned.
-            #expect(fixture.budget.bytesLeft == budget)
+            #expect(fixture.budget.used == 0 && fixture.budget.waitingCount == 0)
         }
         await broker.close()
         try result.get()
@@ -158,10 +158,8 @@ struct KafkaConnectionTests {
                 connections.append((channel, counter))
                 if Self.readsOn(channel, counter) { reading.append(channel) }
             }
-            // Four requests of 2 MiB fit; a few more pass before the first bytes of all have
-            // arrived.
-            #expect(!reading.isEmpty && reading.count <= 5)
-            #expect(fixture.budget.bytesLeft == 0 || reading.count < 10)
+            // Large requests get three quarters of the budget.
+            #expect(reading.count == 3 && fixture.budget.waitingCount == 7)
             for channel in reading {
                 // Connections that may read are never stopped in the middle of a request.
                 for _ in 0..<14 {
@@ -189,9 +187,9 @@ struct KafkaConnectionTests {
             let (channel, counter) = try fixture.connect()
             try channel.writeInbound(Self.start(ofRequest: 700 << 10, bytes: 100 << 10))
             #expect(Self.readsOn(channel, counter))
-            #expect(fixture.budget.bytesLeft == (1 << 20) - (700 << 10))
+            #expect(fixture.budget.used == 700 << 10)
             _ = try channel.finish()
-            #expect(fixture.budget.bytesLeft == 1 << 20)
+            #expect(fixture.budget.used == 0)
         }
     }
 
@@ -220,7 +218,7 @@ struct KafkaConnectionTests {
             registry.begin(on: loop, logger: noLogger)
             try channel.pipeline.syncOperations.addHandler(
                 KafkaConnection(
-                    handlers: handlers, budget: ServerBudget(bytesMax: 1 << 20),
+                    handlers: handlers, budget: MemoryBudget(limit: 1 << 20),
                     registry: registry))
             return NIOLoopBound(registry, eventLoop: loop)
         }
@@ -247,13 +245,13 @@ struct KafkaConnectionTests {
                 let size = 200 << 10
                 try await client.send(
                     frame: Array(buffer: Self.start(ofRequest: size, bytes: 130 << 10)))
-                while budget.bytesLeft > 56 << 10 { try await Self.pause() }
+                while budget.used < size { try await Self.pause() }
                 try await KafkaTestClient.connect(to: listener) { held in
                     try await held.send(
                         frame: Array(buffer: Self.start(ofRequest: size, bytes: 130 << 10)))
-                    while budget.bytesLeft > 0 { try await Self.pause() }
+                    while budget.waitingCount == 0 { try await Self.pause() }
                 }
-                while budget.bytesLeft < 56 << 10 { try await Self.pause() }
+                while budget.waitingCount > 0 { try await Self.pause() }
             }
         }
     }

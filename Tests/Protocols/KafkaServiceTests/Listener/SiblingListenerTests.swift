@@ -16,7 +16,7 @@ struct SiblingListenerTests {
                 host: "127.0.0.1", port: 0, broker: broker, settings: settings(), logger: noLogger,
                 sharingWith: first, on: MultiThreadedEventLoopGroup.singleton)
             first.budget.take(1000)
-            #expect(second.budget.bytesLeft == KafkaSettings().serverBytesMax - 1000)
+            #expect(second.budget.used == 1000)
             await second.close()
         }
     }

@@ -26,7 +26,7 @@ struct LoginTests {
             registry.begin(on: channel.embeddedEventLoop, logger: noLogger)
             try channel.pipeline.syncOperations.addHandler(
                 KafkaConnection(
-                    handlers: handlers, budget: ServerBudget(bytesMax: 64 << 20),
+                    handlers: handlers, budget: MemoryBudget(limit: 64 << 20),
                     registry: registry))
             try channel.connect(to: SocketAddress(ipAddress: host, port: 1)).wait()
         }

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import NIOCore
+internal import NIOHPACK
+internal import NIOHTTP2
+
+/// Reads a gRPC stream only as far as its ``MessageIntake`` allows; flow control then stops the sender.
+///
+/// Owned by the stream's event loop.
+final class ReadGate: ChannelDuplexHandler {
+    typealias InboundIn = HTTP2Frame.FramePayload
+    typealias OutboundIn = HTTP2Frame.FramePayload
+    typealias OutboundOut = HTTP2Frame.FramePayload
+
+    private var intake: MessageIntake?
+    private var intakes: Handles<MessageIntake>?
+    private var isHeld = false
+
+    /// Creates the gate of a stream that this server has accepted.
+    init(_ intake: MessageIntake) { self.intake = intake }
+
+    /// Creates the gate of a stream that this server opens, whose headers may name an intake.
+    init(among intakes: Handles<MessageIntake>) { self.intakes = intakes }
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        guard let intakes = intakes.take(), case .headers(var frame) = unwrapOutboundIn(data) else {
+            return context.write(data, promise: promise)
+        }
+        intake = frame.headers.first(name: Handles<MessageIntake>.key).flatMap { intakes[$0] }
+        frame.headers.remove(name: Handles<MessageIntake>.key)
+        context.write(wrapOutboundOut(.headers(frame)), promise: promise)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if case .data(let frame) = unwrapInboundIn(data), case .byteBuffer(let bytes) = frame.data {
+            intake?.add(bytes)
+        }
+        context.fireChannelRead(data)
+    }
+
+    func read(context: ChannelHandlerContext) {
+        isHeld = intake?.mayRead(orCall: resumption(context)) == false
+        if !isHeld { context.read() }
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) { isHeld = false }
+
+    private func resumption(_ context: ChannelHandlerContext) -> @Sendable () -> Void {
+        let bound = NIOLoopBound((self, context), eventLoop: context.eventLoop)
+        return {
+            bound.eventLoop.execute {
+                let (gate, context) = bound.value
+                if gate.isHeld { gate.read(context: context) }
+            }
+        }
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import BrokerRuntime
+
+extension SettingsTable {
+    /// The values of `memory.limit`.
+    static let memoryLimits = (64 << 20)...(1 << 46)
+
+    private static let budgetSizes = (1 << 20)...(1 << 46)
+
+    /// The memory limit, and the budgets that belong to no other section.
+    static let memory: [SettingDefinition] = [
+        SettingDefinition(
+            "memory.limit", \.memory.limit, range: "size, 64MiB to 64TiB, or auto",
+            about: """
+                Memory that the process may use, without the page cache. All budgets default to \
+                parts of it. With auto it is the limit of the cgroup, or else a quarter of the \
+                machine's memory.
+                """,
+            render: { $0 == 0 ? "auto" : SettingText.text(bytes: $0) },
+            parse: { text in
+                guard text.lowercased() != "auto" else { return 0 }
+                return SettingText.bytes(text).flatMap { memoryLimits.contains($0) ? $0 : nil }
+            }),
+        .share(
+            "memory.responses", \.memory.responseBytes, in: budgetSizes, oneIn: 5, atMost: 1 << 30,
+            about: """
+                Memory for records on their way to consumers, over all protocols. As it fills, \
+                responses get smaller, and then wait.
+                """),
+        .share(
+            "memory.grpc_requests", \.memory.grpcRequestBytes, in: budgetSizes, oneIn: 16,
+            atMost: 256 << 20,
+            about:
+                "Memory for in-flight gRPC requests. Above it, large requests wait before they are read."
+        ),
+        .share(
+            "memory.replication", \.memory.replicationBytes, in: (8 << 20)...(512 << 20), oneIn: 8,
+            atMost: 512 << 20,
+            about: "Memory for entries that are cached for followers or queued between servers."),
+        .share(
+            "memory.producers", \.memory.producerBytes, in: budgetSizes, oneIn: 16,
+            about: """
+                Memory for idempotent producers, at 400 bytes per producer and replica. Above three \
+                quarters, those idle for limits.producer.idle are forgotten. At the limit, new \
+                producers get no id.
+                """),
+        .share(
+            "memory.groups", \.memory.groupBytes, in: budgetSizes, oneIn: 10,
+            about: """
+                Memory for consumer groups, at about 2 KiB per group and 300 bytes per committed \
+                offset; in a cluster, each of the eight coordinators gets an eighth. New groups are \
+                rejected above 90 %, and new members and partitions at the limit.
+                """),
+        .share(
+            "memory.transactions", \.memory.transactionBytes, in: budgetSizes, oneIn: 32,
+            about: """
+                Memory for transactional ids, at 1 KiB each, divided like memory.groups. It lowers \
+                kafka.transactions.ids if that does not fit.
+                """),
+    ]
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The parts of a server's memory, in bytes.
+///
+/// The defaults are those of an embedded broker; a server derives them from `memory.limit`.
+package struct MemorySettings: Sendable, Equatable {
+    /// The limit of the process; 0 if there is none.
+    package var limit = 0
+    package var responseBytes = 1 << 30
+    package var grpcRequestBytes = 256 << 20
+    package var replicationBytes = 512 << 20
+    package var producerBytes = 1 << 30
+    package var groupBytes = 1 << 30
+    package var transactionBytes = 1 << 30
+    /// How long an idle producer is remembered although its table is full.
+    package var producerIdleMin = Duration.seconds(900)
+    /// How long a client may hold memory without progress while others wait for it.
+    package var stallMax = Duration.seconds(30)
+
+    package init() {}
+
+    /// The value of ``producerIdleMin`` in milliseconds.
+    package var producerIdleMilliseconds: Int64 { Int64(producerIdleMin / .milliseconds(1)) }
+}

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers with a memory limit, and what their processes use."""
+
+import contextlib
+import os
+import pathlib
+import re
+import resource
+import threading
+
+from cluster import Cluster
+from prometheus import scrape
+from server import Server, eventually
+
+MIB = 1 << 20
+LIMIT = 256 * MIB
+# The soak runs the loads at ten times their size.
+SCALE = int(os.environ.get("MEMORY_SCALE", "1"))
+
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+
+
+def anonymous_bytes(server):
+    """The memory of a server's process without mapped files."""
+    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    return sum(int(size) * 1024 for size in re.findall(r"RssAnon:\s+(\d+) kB", status))
+
+
+def metric(server, name, label=""):
+    """The values of the series of a metric whose labels contain a text."""
+    page = scrape(server.admin)[1].decode()
+    return [float(value) for labels, value in re.findall(rf"^{name}(\S*) (\S+)$", page, re.MULTILINE)
+            if label in labels]
+
+
+def wait_until_released(servers):
+    """Waits until no request or response counts in a budget."""
+    for server in servers:
+        for budget in ("memory.responses", "memory.grpc_requests", "kafka.limits.total"):
+            eventually(lambda server=server, budget=budget: metric(
+                server, "cordwood_memory_used_bytes", budget) == [0], 120, f"that {budget} is free")
+
+
+@contextlib.contextmanager
+def limited(binary, directory, count, **settings):
+    """Yields started servers, and fails if any of them exceeds its memory limit meanwhile."""
+    cluster = Cluster(binary, directory, count) if count > 1 else None
+    servers = list(cluster.servers.values()) if cluster else [Server(binary, directory)]
+    for server in servers:
+        server.settings |= {"memory.limit": LIMIT, **settings}
+    peaks, done = [0] * count, threading.Event()
+
+    def watch():
+        while not done.wait(0.02):
+            peaks[:] = [max(peak, anonymous_bytes(server))
+                        for peak, server in zip(peaks, servers, strict=True)]
+
+    watcher = threading.Thread(target=watch)
+    try:
+        (cluster or servers[0]).start()
+        watcher.start()
+        yield servers
+        assert all(server.is_running() for server in servers)
+        assert max(peaks) < LIMIT
+    finally:
+        done.set()
+        if watcher.ident:
+            watcher.join()
+        print("peak memory in MiB:", [peak // MIB for peak in peaks])
+        for server in servers:
+            server.kill()

@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Clients that stall, or send a lot at once, keep a server within memory.limit and stop nobody."""
+
+import concurrent.futures
+import contextlib
+import os
+import socket
+import struct
+import time
+
+import grpc
+import pytest
+
+import http2
+from clients import Client, logs, place, records
+from kafka_wire import NONE, Wire, batch, fetch, fetched, metadata, produce, produced
+from memory import MIB, SCALE, limited, metric, wait_until_released
+from server import eventually
+
+STALL = 3
+BATCH_COUNT = 6
+
+
+@pytest.fixture(scope="module", params=[1, 3], ids=["standalone", "cluster"])
+def count(request):
+    return request.param
+
+
+@pytest.fixture
+def servers(binary, tmp_path, count):
+    with limited(binary, tmp_path, count, **{"limits.connection.stall": f"{STALL}s"}) as servers:
+        yield servers
+        wait_until_released(servers)
+
+
+def create(servers, topic, partitions=1):
+    """Creates a topic; returns the leader of its first partition, and a server that forwards."""
+    Client(servers[0].channel()).create(topic, partitions, max_message_bytes=9 * MIB)
+
+    def leader():
+        with Wire(servers[0]) as wire:
+            found = wire.ask(metadata([topic])).topics[0].partitions
+        return all(row.leader_id > 0 for row in found) and found and found[0].leader_id
+    number = eventually(leader)
+    return servers[number - 1], servers[number % len(servers)]
+
+
+def backlog(servers, size):
+    """A topic of batches with one record each; returns like `create`, and the record."""
+    leader, other = create(servers, "backlog")
+    value, client = os.urandom(size), Client(leader.channel())
+    for _ in range(BATCH_COUNT * 8 * MIB // size):
+        client.produce("backlog", [value])
+    return leader, other, value
+
+
+def stalled_fetch(server):
+    wire = Wire(server)
+    wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    wire.send(fetch("backlog"))
+    return wire
+
+
+def stalled_consume(server):
+    """A gRPC consumer that never opens its window."""
+    connection = http2.Connection(server.address)
+    request = logs.ConsumeRequest(
+        positions=[logs.StartPosition(partition=place("backlog"), offset=0)], follow=True)
+    path = http2.headers("/cordwood.v1.LogService/Consume")
+    connection.send(http2.frame(http2.HEADERS, http2.END_HEADERS, 1, path),
+                    http2.message(1, request.SerializeToString()),
+                    http2.frame(http2.DATA, http2.END_STREAM, 1))
+    return contextlib.closing(connection)
+
+
+def stalled_tail(server):
+    host, port = server.admin.split(":")
+    connection = socket.create_connection((host, int(port)))
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    connection.sendall(b"GET /api/v1/topics/backlog/tail?from=0=0 HTTP/1.1\r\n"
+                       b"Host: " + server.admin.encode() + b"\r\n\r\n")
+    return connection
+
+
+def waiters(server):
+    return metric(server, "cordwood_memory_waiters", "memory.responses")[0]
+
+
+def check_small_records_flow(servers):
+    leader, other = create(servers, "small")
+    with Wire(leader) as wire:
+        for offset in range(5):
+            assert produced(wire.ask(produce("small", batch([b"x" * 50_000])))).error_code == NONE
+            assert fetched(wire.ask(fetch("small", offset))).records
+    assert len(Client(other.channel()).read("small")) == 5
+
+
+@pytest.mark.parametrize("stalled, size", [
+    (stalled_fetch, 8 * MIB), (stalled_consume, 8 * MIB), (stalled_consume, MIB // 2),
+    (stalled_tail, 4 * MIB)], ids=["kafka", "grpc", "grpc-small", "http"])
+def test_stalled_consumers_stop_nobody_and_lose_their_memory(servers, stalled, size):
+    leader, other, value = backlog(servers, size)
+    target = leader if stalled is stalled_fetch else other
+    with contextlib.ExitStack() as clients:
+        for _ in range(100 * SCALE):
+            clients.enter_context(stalled(target))
+        eventually(lambda: waiters(target) > 0, what="that consumers wait for memory")
+        check_small_records_flow(servers)
+        with Wire(leader) as wire:
+            # Stalled Kafka consumers leave the queue, and hold memory until somebody needs it.
+            eventually(lambda: "limits.connection.stall" in target.log()
+                       or wire.ask(fetch("backlog")) is None, what="the end of a stall")
+    wait_until_released(servers)
+    found = Client(other.channel()).read("backlog")
+    assert [record for _, record in found] == [value] * (BATCH_COUNT * 8 * MIB // size)
+
+
+def test_a_stalled_consumer_stays_while_nobody_waits(servers):
+    _, other, value = backlog(servers, MIB)
+    messages = Client(other.channel(**{"http2.bdp_probe": 0})).consume("backlog")
+    first = next(messages)
+    time.sleep(2 * STALL)
+    assert [record.value for message in [first, *messages] for record in message.records] == (
+        [value] * BATCH_COUNT * 8)
+
+
+def test_slow_readers_are_served_to_the_end_while_others_wait(servers):
+    leader, _, value = backlog(servers, 8 * MIB)
+
+    def read_slowly(_):
+        """Reads one response for longer than a stall may last."""
+        with Wire(leader) as wire:
+            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 256 << 10)
+            while True:
+                wire.send(fetch("backlog"))
+                size, = struct.unpack(">i", wire._receive(4))
+                data = b""
+                while len(data) < size:
+                    data += wire._receive(min(size - len(data), 128 << 10))
+                    time.sleep(2 * STALL / 64)
+                if value in data:
+                    return
+
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        readers = pool.map(read_slowly, range(6))
+        eventually(lambda: waiters(leader) > 0, what="that readers wait for memory")
+        check_small_records_flow(servers)
+        list(readers)
+
+
+def test_many_large_producers_take_turns(servers):
+    leader, other = create(servers, "orders")
+    value = b"x" * (4 * MIB)
+    with Wire(leader) as wire:
+        # Python computes checksums slowly.
+        Client(leader.channel()).produce("orders", [value])
+        encoded = bytes(fetched(wire.ask(fetch("orders"))).records)
+
+    def send(number):
+        if number % 2:
+            with Wire(leader, timeout=300) as wire:
+                answer = produced(wire.ask(produce("orders", encoded, timeout=300_000)))
+                assert answer.error_code == NONE
+                return answer.base_offset
+        request = logs.ProduceStreamRequest(
+            partition=place("orders"), records=[records.Record(value=value)])
+        options = [("grpc.use_local_subchannel_pool", 1)]
+        with grpc.insecure_channel(other.address, options) as channel:
+            [answer] = Client(channel).log.ProduceStream(iter([request]), timeout=300)
+        assert not answer.HasField("error"), answer
+        return answer.base_offset
+
+    senders = 80 * min(SCALE, 4)
+    with concurrent.futures.ThreadPoolExecutor(senders) as pool:
+        assert sorted(pool.map(send, range(senders))) == list(range(1, senders + 1))

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Faults
+import Synchronization
+import Testing
+
+@testable import PartitionRuntime
+
+@Suite("Budgets of memory")
+struct MemoryBudgetTests {
+    private static let mebibyte = 1 << 20
+    private let budget = MemoryBudget(limit: 16 * mebibyte)
+
+    /// The callbacks that were made, in order.
+    private final class Calls: Sendable {
+        private let state = Mutex<[Int]>([])
+        var all: [Int] { state.withLock { $0 } }
+        func callback(_ number: Int) -> @Sendable () -> Void {
+            { self.state.withLock { $0.append(number) } }
+        }
+    }
+
+    @Test("grant in the order of arrival, and let small amounts pass large ones")
+    func order() throws {
+        let calls = Calls()
+        #expect(budget.take(10 * Self.mebibyte, orWait: calls.callback(0)) == nil)
+        let first = try #require(budget.take(8 * Self.mebibyte, orWait: calls.callback(1)))
+        // These would fit.
+        #expect(budget.take(Self.mebibyte, orWait: calls.callback(2)) != nil)
+        #expect(budget.take(2 * Self.mebibyte, orWait: calls.callback(3)) != nil)
+        #expect(budget.take(1000, orWait: calls.callback(4)) == nil && budget.room == 0)
+        budget.cancel(first)
+        #expect(calls.all == [2])
+        budget.giveBack(10 * Self.mebibyte)
+        #expect(calls.all == [2, 3] && budget.used == 3 * Self.mebibyte + 1000)
+    }
+
+    @Test("grant one amount above the limit at a time")
+    func oversized() {
+        let calls = Calls()
+        budget.take(30 * Self.mebibyte)
+        // Bytes that could not wait leave the last quarter to small amounts.
+        #expect(budget.take(1000, orWait: calls.callback(2)) == nil)
+        budget.giveBack(30 * Self.mebibyte)
+        #expect(budget.take(20 * Self.mebibyte, orWait: calls.callback(0)) == nil)
+        #expect(budget.take(20 * Self.mebibyte, orWait: calls.callback(1)) != nil)
+        budget.giveBack(20 * Self.mebibyte)
+        #expect(calls.all == [1])
+    }
+
+    @Test("count a claim as long as it lives, and tell what a refused one lacks")
+    func claims() throws {
+        let reservation = Reservation(in: budget)
+        var claim = reservation.claim(10 * Self.mebibyte)
+        #expect(reservation.claim(3 * Self.mebibyte) == nil)
+        #expect(reservation.takeShortage() == 13 * Self.mebibyte && reservation.takeShortage() == 0)
+        claim?.shrink(to: 5)
+        #expect(budget.used == 5)
+        claim = nil
+        #expect(budget.used == 0)
+    }
+
+    @Test("keep nothing for a task that was cancelled while it waited")
+    func cancelled() async {
+        budget.take(16 * Self.mebibyte)
+        let task = Task { [budget] in try await Reservation.wait(for: 1 << 20, in: budget) }
+        while budget.waitingCount == 0 { await Task.yield() }
+        task.cancel()
+        await #expect(throws: Fault.self) { try await task.value }
+        budget.giveBack(16 * Self.mebibyte)
+        #expect(budget.used == 0 && budget.waitingCount == 0)
+    }
+
+    @Test("let senders of partial messages go on one after the other")
+    func partialMessages() {
+        let calls = Calls()
+        let intakes = (0..<40).map { _ in Intake(in: budget) }
+        // Together the beginnings exceed the limit.
+        for intake in intakes { intake.add(Self.mebibyte) }
+        func mayRead(_ number: Int) -> Bool {
+            intakes[number].mayRead(
+                partial: Self.mebibyte, missing: 7 * Self.mebibyte, orCall: calls.callback(number))
+        }
+        #expect(!intakes.indices.map(mayRead).contains(true))
+        for number in intakes.indices {
+            #expect(calls.all == Array(0...number) && mayRead(number))
+            intakes[number].add(7 * Self.mebibyte)
+            intakes[number].remove(8 * Self.mebibyte)
+        }
+        #expect(budget.used == 0)
+    }
+
+    @Test("make responses smaller for a slow reader, and for all when they are short")
+    func pace() {
+        var pace = ResponsePace()
+        #expect(pace.size(in: budget) == 3 * Self.mebibyte / 2)
+        pace.note(1_000_000, sentIn: 4_000_000_000)
+        #expect(pace.size(in: budget) == 250_000)
+        pace.note(250_000, sentIn: 1000)
+        #expect(pace.size(in: budget) == 500_000)
+        budget.take(12 * Self.mebibyte)
+        #expect(pace.size(in: budget) == ResponsePace.sizeMin)
+    }
+}
