@@ -14,6 +14,7 @@ from server import Server, eventually
 
 MIB = 1 << 20
 LIMIT = 256 * MIB
+BUFFERS = ("memory.responses", "memory.forwarding", "memory.grpc_requests", "kafka.limits.total")
 # The soak runs the loads at ten times their size.
 SCALE = int(os.environ.get("MEMORY_SCALE", "1"))
 
@@ -29,14 +30,14 @@ def anonymous_bytes(server):
 def metric(server, name, label=""):
     """The values of the series of a metric whose labels contain a text."""
     page = scrape(server.admin)[1].decode()
-    return [float(value) for labels, value in re.findall(rf"^{name}(\S*) (\S+)$", page, re.MULTILINE)
-            if label in labels]
+    series = re.findall(rf"^{name}(\S*) (\S+)$", page, re.MULTILINE)
+    return [float(value) for labels, value in series if label in labels]
 
 
 def wait_until_released(servers):
     """Waits until no request or response counts in a budget."""
     for server in servers:
-        for budget in ("memory.responses", "memory.grpc_requests", "kafka.limits.total"):
+        for budget in BUFFERS:
             eventually(lambda server=server, budget=budget: metric(
                 server, "cordwood_memory_used_bytes", budget) == [0], 120, f"that {budget} is free")
 

@@ -83,7 +83,7 @@ def stalled_tail(server):
 
 
 def waiters(server):
-    return metric(server, "cordwood_memory_waiters", "memory.responses")[0]
+    return sum(metric(server, "cordwood_memory_waiters"))
 
 
 def check_small_records_flow(servers):
@@ -92,7 +92,8 @@ def check_small_records_flow(servers):
         for offset in range(5):
             assert produced(wire.ask(produce("small", batch([b"x" * 50_000])))).error_code == NONE
             assert fetched(wire.ask(fetch("small", offset))).records
-    assert len(Client(other.channel()).read("small")) == 5
+    Client(leader.channel()).produce("small", [b"x" * 100] * 1000)
+    assert len(Client(other.channel()).read("small")) == 1005
 
 
 @pytest.mark.parametrize("stalled, size", [
@@ -146,6 +147,53 @@ def test_slow_readers_are_served_to_the_end_while_others_wait(servers):
         eventually(lambda: waiters(leader) > 0, what="that readers wait for memory")
         check_small_records_flow(servers)
         list(readers)
+
+
+def test_compressed_batches_are_decoded_a_few_at_a_time(binary, tmp_path):
+    with limited(binary, tmp_path, 1) as (server,):
+        client, encoded = Client(server.channel()), batch([b"x" * MIB], codec="gzip")
+        client.create("packed")
+        for _ in range(300):
+            client.produce_encoded("packed", encoded)
+        assert [record.offset for message in client.consume("packed")
+                for record in message.records] == list(range(300))
+        assert metric(server, "cordwood_records_read_total", "packed") == [300]
+
+
+def test_servers_that_forward_to_each_other_do_not_wait_for_each_other(binary, tmp_path):
+    settings = {"memory.responses": "8MiB", "memory.forwarding": "4MiB"}
+    with limited(binary, tmp_path, 2, **settings) as servers:
+        clients = [Client(server.channel()) for server in servers]
+        clients[0].create("both", 2)
+        for partition in (0, 1) * 4:
+            clients[0].produce("both", [b"x" * 900_000], partition)
+        with concurrent.futures.ThreadPoolExecutor(48) as pool:
+            counts = pool.map(
+                lambda number: len(clients[number % 2].read("both", partition=number // 2 % 2)),
+                range(48))
+            assert list(counts) == [4] * 48
+
+
+def test_the_end_of_a_large_unary_request_is_read_in_a_full_budget(make_server):
+    server = make_server({"memory.grpc_requests": "1MiB"})
+    Client(server.channel()).create("orders")
+    request = logs.ProduceRequest(
+        partition=place("orders"), records=[records.Record(value=b"x" * 900_000)]
+    ).SerializeToString()
+    data = b"\0" + struct.pack(">I", len(request)) + request
+    with contextlib.closing(http2.Connection(server.address)) as connection:
+        path = http2.headers("/cordwood.v1.LogService/Produce")
+        connection.send(http2.frame(http2.HEADERS, http2.END_HEADERS, 1, path))
+        window = 65_535
+        for start in range(0, len(data), 16_000):
+            while window < 16_000:
+                window += struct.unpack(">I", connection.expect(http2.WINDOW_UPDATE, 1))[0]
+            connection.send(http2.frame(http2.DATA, 0, 1, data[start:start + 16_000]))
+            window -= 16_000
+        time.sleep(0.5)
+        connection.send(http2.frame(http2.DATA, http2.END_STREAM, 1))
+        connection.expect(http2.DATA, 1)
+    assert Client(server.channel()).end("orders") == 1
 
 
 def test_many_large_producers_take_turns(servers):

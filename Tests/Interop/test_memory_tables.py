@@ -117,7 +117,9 @@ def test_every_group_has_its_total_lag_beyond_the_rows_of_partitions(binary, tmp
 
 
 def test_commands_get_through_while_kafka_clients_hold_all_connections(make_server):
-    server = make_server({"limits.connection.total": 20})
+    server = make_server({"limits.connection.total": 40})
+    for _ in range(20):
+        Client(server.channel()).producer_id()
     with contextlib.ExitStack() as clients:
         for _ in range(20):
             clients.enter_context(Wire(server)).ask(api_versions())

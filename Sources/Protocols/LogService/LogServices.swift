@@ -49,7 +49,7 @@ public struct LogServices: Sendable {
         gossip: any ServerGossip, security: RelaySecurity? = nil, login: PasswordLogin? = nil,
         clock: BrokerClock = .system
     ) -> LogServices {
-        let connections = ServerConnections(security, responses: broker.memory.responses)
+        let connections = ServerConnections(security, budget: broker.memory.forwarded)
         let drain = ServiceDrain { connections.close() }
         let callers = CallerTable(memory: broker.memory)
         let guarded = GuardedBroker(broker)

@@ -150,10 +150,10 @@ extension MetricDefinition {
         "partition")
     package static let groupTotalLagRecords = MetricDefinition(
         "cordwood_group_total_lag_records", .gauge,
-        "Sum of a group's lag in the partitions that this server leads; never dropped.", "group")
+        "Sum of a group's lag in the partitions that this server leads.", "group")
     package static let groupMaxLagSeconds = MetricDefinition(
         "cordwood_group_max_lag_seconds", .gauge,
-        "Greatest lag in time of a group in the partitions that this server leads; never dropped.",
+        "Greatest lag in time of a group in the partitions that this server leads.",
         "group")
     public static let groupRebalancing = MetricDefinition(
         "cordwood_group_rebalancing", .gauge,

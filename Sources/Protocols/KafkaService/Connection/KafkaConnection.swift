@@ -45,9 +45,11 @@ final class KafkaConnection: ChannelDuplexHandler {
     private var underWay: Deque<UnderWay> = []
     private var nextID: UInt64 = 0
     /// The bytes of unanswered requests.
-    private let intake: Intake
+    let intake: Intake
     /// The budget of responses, and the size that fetches get of it.
     let responses: MemoryBudget
+    /// The place in that budget's queue which the last fetch had to give up.
+    var expiredTicket: MemoryBudget.Ticket?
     private(set) var pace = ResponsePace()
     /// Whether a produce request that is only partly queued blocks the following requests.
     var isHeldByRequest = false
@@ -116,7 +118,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     private struct UnderWay {
         var id: UInt64
         var bytes: Int
-        var isProduce: Bool
+        var produce: ProduceCall?
         /// The kind of request, once it is known.
         var key: ApiKey?
         var start: Moment
@@ -192,6 +194,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         fetches = [:]
         joining?.cancel()
         joining = nil
+        for request in underWay { request.produce?.count(in: intake.budget) }
         intake.close()
         underWay = []
         // Pending callbacks may keep this object alive, so release its memory.
@@ -369,7 +372,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             return false
         }
         // Nothing begins behind another kind of request, so only the last can be one.
-        return underWay.last.map { isProduce && $0.isProduce } ?? true
+        return underWay.last.map { isProduce && $0.produce != nil } ?? true
     }
 
     /// Finds a request in constant time: ids are consecutive, and a producer may pipeline thousands.
@@ -387,7 +390,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         let trace = handlers.requests.trace(since: start)
         underWay.append(
             UnderWay(
-                id: nextID, bytes: 4 + frame.readableBytes, isProduce: false, start: start,
+                id: nextID, bytes: 4 + frame.readableBytes, start: start,
                 trace: trace, deadline: Int64.max))
         dispatch(
             frame, id: nextID, trace: trace.span, on: context.eventLoop,
@@ -396,12 +399,12 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     /// Sets the kind and the deadline of a request that has just begun.
     func note(
-        _ id: UInt64, isProduce: Bool = false, deadlineSeconds: Int64? = nil,
+        _ id: UInt64, produce: ProduceCall? = nil, deadlineSeconds: Int64? = nil,
         expire: (@Sendable () -> Void)? = nil
     ) {
         // A request that was answered synchronously is no longer in the queue.
         guard let place = index(of: id) else { return }
-        underWay[place].isProduce = isProduce
+        underWay[place].produce = produce
         if let deadlineSeconds { underWay[place].deadline = registry.seconds + deadlineSeconds }
         underWay[place].expire = expire
     }
@@ -595,7 +598,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     private func closeIfDone() {
-        guard !isClosing, pieces.isEmpty, fetches.isEmpty, !underWay.contains(where: \.isProduce)
+        guard !isClosing, pieces.isEmpty, fetches.isEmpty,
+            underWay.allSatisfy({ $0.produce == nil })
         else { return }
         closeChannel()
     }

@@ -26,7 +26,8 @@ internal import Records
 final class FetchCall {
     /// The longest wait for memory, after which a response has only the records that fit.
     ///
-    /// It is below the timeouts of clients. Those that have stopped reading then leave the queue for good.
+    /// It is below the timeouts of clients. The next fetch gets the place in the queue back, so only
+    /// clients that have stopped reading leave it.
     private static let memoryWaitMax = TimeAmount.seconds(5)
 
     let answer: Answer
@@ -242,7 +243,7 @@ final class FetchCall {
                 call.look(with: memory)
             }
         }
-        ticket = budget.take(bytes, orWait: resume)
+        ticket = budget.take(bytes, resuming: connection.expiredTicket.take(), orWait: resume)
         if ticket == nil { resume() }
     }
 
@@ -259,6 +260,7 @@ final class FetchCall {
 
     private func endMemoryWait() {
         mayWaitForMemory = false
+        connection.expiredTicket = ticket
         ticket.take().map(connection.responses.cancel)
         look()
     }

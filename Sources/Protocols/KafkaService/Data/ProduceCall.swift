@@ -37,6 +37,7 @@ final class ProduceCall: Sendable {
         var isAnswered = false
         /// The faults for the server's log.
         var refused: [KafkaConnection.Refused]
+        var memory: Reservation?
     }
 
     private let answer: Answer
@@ -120,6 +121,15 @@ final class ProduceCall: Sendable {
                 Int32(clamping: index), fault.message
             )
             row.recordErrors = [record]
+        }
+    }
+
+    /// Counts the batches until they are appended, once their connection does so no more.
+    func count(in budget: MemoryBudget) {
+        state.withLock { state in
+            guard state.memory == nil else { return }
+            state.memory = Reservation(
+                counting: entries.reduce(0) { $0 + $1.batch.count }, in: budget)
         }
     }
 
@@ -231,9 +241,12 @@ extension KafkaConnection {
         // and add one, so that no request times out early.
         let seconds = (Int64(max(1000, request.timeoutMs)) + 999) / 1000 + 1
         if request.acks == 0 {
-            note(answer.id, isProduce: true)
+            note(answer.id, produce: call)
         } else {
-            note(answer.id, isProduce: true, deadlineSeconds: seconds) { call.expire() }
+            note(answer.id, produce: call, deadlineSeconds: seconds) { [budget = intake.budget] in
+                call.count(in: budget)
+                call.expire()
+            }
         }
         queue(call, from: 0, answer)
         pause(milliseconds: wait)

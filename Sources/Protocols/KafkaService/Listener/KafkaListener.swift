@@ -86,7 +86,7 @@ public final class KafkaListener: Sendable {
                     }
                     try channel.pipeline.syncOperations.addHandlers(
                         StallWatch(limit: memory.settings.stallMax, logger: logger) {
-                            memory.responses.waitingCount > 0
+                            memory.hasWaiters
                         },
                         KafkaConnection(
                             handlers: handlers.current.withLock { $0 }, budget: budget,

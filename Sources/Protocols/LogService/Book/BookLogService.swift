@@ -54,8 +54,8 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             try await usage.pause(scope.caller, .consumedBytes)
             let read = try await ReservedRead(
                 partition, from: offset, bytesMax: 1, for: serviceContext.flow(of: request.metadata)
-            ) { try Self.responses(for: $0, from: offset, countMax: 1) }
-            guard let found = read.messages.first?.record, found.offset == wanted else {
+            ) { try Self.responses(for: $0, from: offset, countMax: 1, memoryMax: $1) }
+            guard let found = read.content.messages.first?.record, found.offset == wanted else {
                 throw outOfRange(wanted, partition)
             }
             usage.add(found.value.count, .consumedBytes, of: scope.caller)
@@ -254,30 +254,28 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             let wanted = next
             let read = try await ReservedRead(
                 partition, from: wanted, bytesMax: Self.readBytes, for: flow
-            ) { try Self.responses(for: $0, from: wanted, countMax: .max) }
+            ) { try Self.responses(for: $0, from: wanted, countMax: .max, memoryMax: $1) }
             // The access rules may have changed meanwhile.
             try scope.require(.read, on: Resource(.topic, partition.topic))
-            next = read.fetched.nextOffset
+            next = read.nextOffset
             guard !read.fetched.isEmpty else { continue }
-            usage.add(read.fetched.byteCount, .consumedBytes, of: scope.caller)
-            partition.countRead(read.fetched, from: wanted)
+            usage.add(read.count(in: partition, from: wanted), .consumedBytes, of: scope.caller)
             try await read.write(to: writer)
         }
     }
 
     /// A response for each record from an offset on.
-    private static func responses(for fetched: FetchedBatches, from start: Offset, countMax: Int)
-        throws(Fault) -> ReservedRead<Log_V1_ConsumeResponse>.Converted
-    {
-        var (responses, size) = ([Log_V1_ConsumeResponse](), 0)
-        try BatchOpener.forEachRecord(in: fetched, from: start) { view, records, header in
+    private static func responses(
+        for fetched: FetchedBatches, from start: Offset, countMax: Int, memoryMax: Int
+    ) throws(Fault) -> ReadMessages<Log_V1_ConsumeResponse> {
+        try ReadMessages(decoding: fetched, from: start, memoryMax: memoryMax) {
+            view, records, header, responses in
+            guard responses.count < countMax else { return nil }
             var response = Log_V1_ConsumeResponse()
             response.record = Log_V1_Record(view, in: records, header: header)
-            size += 24 + response.record.value.count
             responses.append(response)
-            return responses.count < countMax
+            return 24 + response.record.value.count
         }
-        return (responses, size, responses.count)
     }
 
     /// The offset of a request; throws for offsets that no log can reach.

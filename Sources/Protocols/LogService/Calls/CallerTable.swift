@@ -50,10 +50,9 @@ public final class CallerTable: Sendable {
 
     /// Has the messages of a new stream counted in the budgets; on its event loop.
     package func meter(_ stream: any Channel, logger: Logger) throws {
-        let intake = MessageIntake(in: memory.grpcRequests)
-        try stream.pipeline.syncOperations.addHandlers(
-            ReadGate(intake), StreamMeter(intake, memory: memory, flows: flows, logger: logger),
-            position: .first)
+        let meter = StreamMeter(
+            MessageIntake(in: memory.grpcRequests), memory: memory, flows: flows, logger: logger)
+        try stream.pipeline.syncOperations.addHandlers(meter.gate, meter, position: .first)
     }
 
     /// The flow of a call's responses.

@@ -5,29 +5,25 @@ internal import CommitLog
 internal import Faults
 internal import Records
 
-/// Iterates over the records of fetched batches, and decompresses them if necessary.
+/// Iterates over the records of a batch, and decompresses them if necessary.
 enum BatchOpener {
     /// Calls a function for each record from an offset on, until it returns `false`.
     ///
     /// - Throws: ``ErrorCode/dataLoss`` for damaged records, ``ErrorCode/unsupportedCompression``
     ///   for an unsupported codec.
     static func forEachRecord(
-        in fetched: FetchedBatches, from start: Offset,
+        in batch: UnsafeRawBufferPointer, from start: Offset,
         _ body: (RecordView, UnsafeRawBufferPointer, BatchHeader) -> Bool
     ) throws(Fault) {
-        var goesOn = true
-        try fetched.forEachBatch { batch throws(Fault) in
-            guard goesOn else { return }
-            let header = BatchHeader(reading: batch)
-            let last = header.baseOffset.rawValue &+ Int64(header.lastOffsetDelta)
-            guard !header.attributes.isControl, last >= start.rawValue else { return }
-            try withRecords(of: batch, header) { records throws(Fault) in
-                var cursor = RecordCursor(records)
-                while goesOn, let view = try next(&cursor, header) {
-                    guard header.baseOffset.rawValue &+ Int64(view.offsetDelta) >= start.rawValue
-                    else { continue }
-                    goesOn = body(view, records, header)
-                }
+        let header = BatchHeader(reading: batch)
+        let last = header.baseOffset.rawValue &+ Int64(header.lastOffsetDelta)
+        guard !header.attributes.isControl, last >= start.rawValue else { return }
+        try withRecords(of: batch, header) { records throws(Fault) in
+            var cursor = RecordCursor(records)
+            while let view = try next(&cursor, header) {
+                guard header.baseOffset.rawValue &+ Int64(view.offsetDelta) >= start.rawValue
+                else { continue }
+                guard body(view, records, header) else { return }
             }
         }
     }

@@ -116,70 +116,72 @@ struct Consumption: Sendable {
         let read = try await ReservedRead(
             cursor.partition, from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation,
             for: flow
-        ) { [cursor] in try messages(for: $0, of: cursor) }
+        ) { [cursor] in try messages(for: $0, of: cursor, memoryMax: $1) }
         // The access rules may have changed while the consumer waited.
         try scope.require(.read, on: Resource(.topic, cursor.partition.topic))
-        let fetched = read.fetched
-        if !fetched.isEmpty {
-            usage.add(fetched.byteCount, .consumedBytes, of: scope.caller)
-            cursor.partition.countRead(fetched, from: cursor.next)
+        if !read.fetched.isEmpty {
+            let size = read.count(in: cursor.partition, from: cursor.next)
+            usage.add(size, .consumedBytes, of: scope.caller)
         }
         try await read.write(to: writer)
-        cursor.next = max(cursor.next, end(of: fetched, for: cursor))
-        return !fetched.isEmpty
+        cursor.next = max(cursor.next, min(cursor.end ?? read.nextOffset, read.nextOffset))
+        return !read.fetched.isEmpty
     }
 
-    private func end(of fetched: FetchedBatches, for cursor: PartitionCursor) -> Offset {
-        cursor.end.map { min($0, fetched.nextOffset) } ?? fetched.nextOffset
-    }
-
-    private func messages(for fetched: FetchedBatches, of cursor: PartitionCursor) throws(Fault)
-        -> ReservedRead<Cordwood_V1_ConsumeResponse>.Converted
+    private func messages(for fetched: FetchedBatches, of cursor: PartitionCursor, memoryMax: Int)
+        throws(Fault) -> ReadMessages<Cordwood_V1_ConsumeResponse>
     {
-        let end = end(of: fetched, for: cursor)
+        let end = min(cursor.end ?? fetched.nextOffset, fetched.nextOffset)
         var response = Cordwood_V1_ConsumeResponse()
         response.partition = cursor.message
         response.highWatermark = fetched.highWatermark.rawValue
         response.uncommittedEnd = fetched.uncommittedEnd.rawValue
         response.nextOffset = end.rawValue
-        // If the last offsets are markers, aborted or lost, the client would wait for them for ever.
-        guard !fetched.isEmpty else { return (cursor.next < end ? [response] : [], 0, 0) }
-        guard isEncoded else { return try decoded(fetched, of: cursor, to: end, as: response) }
+        guard isEncoded || fetched.isEmpty else {
+            return try decoded(fetched, from: cursor.next, as: response, memoryMax: memoryMax)
+        }
+        var content = ReadMessages<Cordwood_V1_ConsumeResponse>()
+        if fetched.isEmpty {
+            // If the last offsets are markers, aborted or lost, the client would wait for them for ever.
+            if cursor.next < end { content.messages = [response] }
+            return content
+        }
         response.setEncodedBatches(capacity: fetched.byteCount) { append in
             fetched.forEachBatch { batch in
                 if BatchHeader(reading: batch).baseOffset < end { append(batch) }
             }
         }
-        return ([response], fetched.byteCount, 0)
+        (content.messages, content.size) = ([response], fetched.byteCount)
+        return content
     }
 
-    /// Decodes the records into messages of about ``bytesMax``.
+    /// Decodes the records up to the next offset of an empty message, into messages of about ``bytesMax``.
     ///
     /// Returns at least one message, which moves the consumer past batches without records.
     private func decoded(
-        _ fetched: FetchedBatches, of cursor: PartitionCursor, to end: Offset,
-        as empty: Cordwood_V1_ConsumeResponse
-    ) throws(Fault) -> ReservedRead<Cordwood_V1_ConsumeResponse>.Converted {
-        var messages: [Cordwood_V1_ConsumeResponse] = []
-        var message = empty
-        var (size, totalSize, recordCount) = (0, 0, 0)
-        try BatchOpener.forEachRecord(in: fetched, from: cursor.next) { view, records, header in
+        _ fetched: FetchedBatches, from start: Offset, as empty: Cordwood_V1_ConsumeResponse,
+        memoryMax: Int
+    ) throws(Fault) -> ReadMessages<Cordwood_V1_ConsumeResponse> {
+        var (message, size) = (empty, 0)
+        var content = try ReadMessages<Cordwood_V1_ConsumeResponse>(
+            decoding: fetched, from: start, memoryMax: memoryMax
+        ) { view, records, header, messages in
             let record = Cordwood_V1_Record(view, in: records, header: header)
-            guard record.offset < end.rawValue else { return false }
+            guard record.offset < empty.nextOffset else { return nil }
             let recordSize = record.sizeEstimate
             if size + recordSize > bytesMax, !message.records.isEmpty {
                 message.nextOffset = record.offset
                 messages.append(message)
-                message = empty
-                size = 0
+                (message, size) = (empty, 0)
             }
             message.records.append(record)
-            (size, totalSize, recordCount) = (
-                size + recordSize, totalSize + recordSize, recordCount + 1
-            )
-            return true
+            size += recordSize
+            return recordSize
         }
-        messages.append(message)
-        return (messages, totalSize, recordCount)
+        if let rest = content.rest {
+            message.nextOffset = min(empty.nextOffset, rest.offset.rawValue)
+        }
+        content.messages.append(message)
+        return content
     }
 }

@@ -15,6 +15,8 @@ final class ReadGate: ChannelDuplexHandler {
     private var intake: MessageIntake?
     private var intakes: Handles<MessageIntake>?
     private var isHeld = false
+    /// Whether messages are dealt with before the stream ends; if not, its end must never wait for that.
+    var pausesBetweenMessages = true
 
     /// Creates the gate of a stream that this server has accepted.
     init(_ intake: MessageIntake) { self.intake = intake }
@@ -39,7 +41,9 @@ final class ReadGate: ChannelDuplexHandler {
     }
 
     func read(context: ChannelHandlerContext) {
-        isHeld = intake?.mayRead(orCall: resumption(context)) == false
+        isHeld =
+            (pausesBetweenMessages || intake?.isWithinMessage == true)
+            && intake?.mayRead(orCall: resumption(context)) == false
         if !isHeld { context.read() }
     }
 

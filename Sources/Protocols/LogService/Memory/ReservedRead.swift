@@ -8,28 +8,22 @@ internal import Records
 
 /// Batches that were read within the budget of responses, and the messages that carry them.
 struct ReservedRead<Message: Sendable>: Sendable {
-    /// The messages for some batches, and their encoded size in bytes.
-    typealias Converted = (messages: [Message], size: Int, recordCount: Int)
-
-    /// The memory of a decoded record beside its bytes.
-    private static var recordOverhead: Int { 192 }
-
     let fetched: FetchedBatches
-    let messages: [Message]
-    private let size: Int
+    let content: ReadMessages<Message>
     private let claim: Reservation.Claim
     private let flow: ResponseFlow
 
     /// Reads and converts batches, after waiting for the stream and for memory if necessary.
     ///
-    /// - Parameter convert: Is called again if its result had to wait for memory.
+    /// - Parameter convert: Gets the memory that its result should take. It is called again if that had
+    ///   to wait.
     init(
         _ partition: Partition, from offset: Offset, bytesMax: Int,
         isolation: Isolation = .committed, for flow: ResponseFlow,
-        convert: (FetchedBatches) throws -> Converted
+        convert: (FetchedBatches, _ memoryMax: Int) throws -> ReadMessages<Message>
     ) async throws {
         try await flow.waitForRoom()
-        let bytesMax = min(bytesMax, flow.responseSize)
+        let (size, storedMax) = (min(bytesMax, flow.responseSize), flow.storedMax)
         var shortage = 0
         while true {
             let memory =
@@ -37,26 +31,41 @@ struct ReservedRead<Message: Sendable>: Sendable {
                 ? Reservation(in: flow.budget)
                 : try await Reservation.wait(for: shortage, in: flow.budget)
             let fetched = try await partition.read(
-                from: offset, bytesMax: bytesMax, isolation: isolation,
+                from: offset, bytesMax: min(size, storedMax), isolation: isolation,
                 into: memory.claiming(BatchMemory.heap))
             // The records exist three times for a moment: as batches, as messages and encoded.
             shortage = 3 * memory.takeShortage()
             guard shortage == 0 else { continue }
-            let (messages, size, recordCount) = try convert(fetched)
-            if let claim = memory.claim(2 * size + recordCount * Self.recordOverhead) {
-                (self.fetched, self.messages, self.size) = (fetched, messages, size)
-                (self.claim, self.flow) = (claim, flow)
+            let content = try convert(fetched, 4 * max(size, ResponsePace.sizeMin))
+            if let claim = memory.claim(content.memorySize) {
+                (self.fetched, self.content, self.claim, self.flow) = (
+                    fetched, content, claim, flow
+                )
+                flow.storedMax = content.rest?.storedSize ?? 2 * storedMax
                 return
             }
             shortage = memory.takeShortage()
         }
     }
 
+    /// The offset at which the next read continues.
+    var nextOffset: Offset { content.rest?.offset ?? fetched.nextOffset }
+
+    /// Counts the records in the traffic of their partition, and returns their stored bytes.
+    func count(in partition: Partition, from offset: Offset) -> Int {
+        guard let rest = content.rest else {
+            partition.countRead(fetched, from: offset)
+            return fetched.byteCount
+        }
+        partition.countRead(records: content.recordCount, bytes: rest.storedSize)
+        return rest.storedSize
+    }
+
     /// Writes the messages, whose bytes then count until they are sent.
     func write(to writer: RPCWriter<Message>) async throws {
-        guard !messages.isEmpty else { return }
-        try await writer.write(contentsOf: messages)
-        claim.shrink(to: size)
-        flow.keep(claim, messageCount: messages.count, size: size)
+        guard !content.messages.isEmpty else { return }
+        try await writer.write(contentsOf: content.messages)
+        claim.shrink(to: content.size)
+        flow.keep(claim, messageCount: content.messages.count, size: content.size)
     }
 }

@@ -33,6 +33,7 @@ final class ResponseFlow: Sendable {
         var unsentSize = 0
         var waiters: [Waiter] = []
         var pace = ResponsePace()
+        var storedMax = 1 << 30
     }
 
     let budget: MemoryBudget
@@ -46,6 +47,12 @@ final class ResponseFlow: Sendable {
 
     /// The size of the next read; a first batch may exceed it.
     var responseSize: Int { state.withLock { $0.pace }.size(in: budget) }
+
+    /// The stored bytes that are worth reading, since compressed batches fill a response sooner.
+    var storedMax: Int {
+        get { state.withLock { $0.storedMax } }
+        set { state.withLock { $0.storedMax = min(newValue, 1 << 30) } }
+    }
 
     /// Returns once so little is unsent that the next records may be read.
     func waitForRoom() async throws(Fault) {

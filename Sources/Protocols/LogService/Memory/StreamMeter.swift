@@ -26,6 +26,7 @@ final class StreamMeter: ChannelDuplexHandler {
     private let memory: ServerMemory
     private let flows: Handles<ResponseFlow>
     private let intake: MessageIntake
+    let gate: ReadGate
     private let logger: Logger
     private var flow: (value: ResponseFlow, number: String)?
     private var hasHeaders = false
@@ -40,6 +41,7 @@ final class StreamMeter: ChannelDuplexHandler {
         _ intake: MessageIntake, memory: ServerMemory, flows: Handles<ResponseFlow>, logger: Logger
     ) {
         self.intake = intake
+        gate = ReadGate(intake)
         self.memory = memory
         self.flows = flows
         self.logger = logger
@@ -55,6 +57,7 @@ final class StreamMeter: ChannelDuplexHandler {
         hasHeaders = true
         let path = frame.headers.first(name: ":path") ?? ""
         isProducer = path.hasSuffix("/ProduceStream")
+        gate.pausesBetweenMessages = isProducer
         frame.headers.remove(name: Handles<ResponseFlow>.key)
         if path == "/cordwood.v1.LogService/Consume" || path == "/log.v1.Log/ConsumeStream" {
             let value = ResponseFlow(in: memory.responses, isMetered: true)
@@ -137,13 +140,14 @@ final class StreamMeter: ChannelDuplexHandler {
 
     private func check(_ context: ChannelHandlerContext) {
         timer = nil
-        let holdsResponses = unsentCount > 0
-        let holdsRequests = intake.bytes.isExpecting || isProducer && !context.channel.isWritable
-        idleChecks = holdsResponses || holdsRequests ? idleChecks + 1 : 0
-        if idleChecks > 0 || intake.bytes.isWaiting { watch(context) }
-        guard idleChecks > Self.checkCount,
-            holdsResponses && memory.responses.waitingCount > 0
-                || holdsRequests && memory.grpcRequests.waitingCount > 0,
+        let waitsForClient =
+            unsentCount > 0 || intake.bytes.isExpecting || isProducer && !context.channel.isWritable
+        idleChecks = waitsForClient ? idleChecks + 1 : 0
+        if waitsForClient || intake.bytes.isWaiting { watch(context) }
+        let budgets =
+            flow == nil
+            ? [memory.responses, memory.grpcRequests] : [memory.responses, memory.forwarded]
+        guard idleChecks > Self.checkCount, budgets.contains(where: { $0.waitingCount > 0 }),
             // A connection that takes nothing is left to its `StallWatch`.
             context.channel.parent?.isWritable == true
         else { return }

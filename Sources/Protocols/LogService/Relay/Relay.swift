@@ -82,12 +82,12 @@ struct Relay: Sendable {
 
     /// Sends a request to another server, and writes the messages of its answer to a consumer.
     ///
-    /// Each message counts in the budget of responses from its first byte until the consumer has it.
+    /// Each message counts in `memory.forwarding` from its first byte until the consumer has it.
     func copy<Request: Message, Response: Message>(
         _ request: Request, _ call: PassedCall, from server: ServerDescription,
         to writer: RPCWriter<Response>, in flow: ResponseFlow
     ) async throws {
-        let intake = MessageIntake(in: flow.budget, copyCount: 2)
+        let intake = MessageIntake(in: broker.memory.forwarded, copyCount: 2)
         let number = connections.intakes.add(intake)
         defer {
             connections.intakes.remove(number)
@@ -97,6 +97,7 @@ struct Relay: Sendable {
             let claim = intake.take(1)
             try await writer.write(message)
             flow.keep(claim, messageCount: 1, size: claim.size)
+            try await flow.waitForRoom()
         }
     }
 

@@ -78,9 +78,9 @@ final class ServerConnections: Sendable {
     let intakes = Handles<MessageIntake>()
 
     /// - Parameter security: TLS of the connections; `nil` for none.
-    init(_ security: RelaySecurity? = nil, responses: MemoryBudget = ServerMemory().responses) {
+    init(_ security: RelaySecurity? = nil, budget: MemoryBudget = ServerMemory().forwarded) {
         self.security = security
-        windowSize = min(max(responses.limit / 1024, 64 << 10), 1 << 20)
+        windowSize = min(max(budget.limit / 256, 64 << 10), 1 << 20)
     }
 
     /// The number of open connections.

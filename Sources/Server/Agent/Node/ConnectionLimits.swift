@@ -24,7 +24,7 @@ final class ConnectionLimits: Sendable {
         var totalMax: Int
     }
 
-    /// The gRPC connections that other protocols cannot take away, so that commands get through.
+    /// The connections of other protocols that do not count against gRPC, so that commands get through.
     private static let grpcReserve = 16
 
     private let state: Mutex<State>
@@ -61,11 +61,9 @@ final class ConnectionLimits: Sendable {
     func open(_ peer: Peer, isGRPC: Bool = false) -> Refusal? {
         state.withLock { state in
             let count = state.byPeer[peer, default: 0]
-            let reserve = min(Self.grpcReserve, state.totalMax, state.perAddressMax)
-            if !isGRPC || state.grpcCount >= reserve {
-                if state.total >= state.totalMax { return .total }
-                if count >= state.perAddressMax { return .perAddress }
-            }
+            let reserve = isGRPC ? min(Self.grpcReserve, state.total - state.grpcCount) : 0
+            if state.total >= state.totalMax + reserve { return .total }
+            if count >= state.perAddressMax + reserve { return .perAddress }
             if isGRPC { state.grpcCount += 1 }
             state.total += 1
             state.byPeer[peer] = count + 1

@@ -99,8 +99,6 @@ enum TransportSettings {
 extension ServerMemory {
     /// The handler that closes a connection which holds responses without reading them.
     func stallWatch(_ logger: Logger) -> StallWatch {
-        StallWatch(limit: settings.stallMax, logger: logger) { [responses] in
-            responses.waitingCount > 0
-        }
+        StallWatch(limit: settings.stallMax, logger: logger) { self.hasWaiters }
     }
 }

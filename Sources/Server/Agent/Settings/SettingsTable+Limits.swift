@@ -162,7 +162,7 @@ extension SettingsTable {
             "limits.connection.total", \.limits.connections, in: 1...1_000_000,
             about: """
                 Maximum number of connections. Additional connections are closed immediately, \
-                except that 16 gRPC connections are always possible for administration.
+                except that gRPC may exceed it by 16 while other protocols hold connections.
                 """
         ).reloaded,
         .duration(

@@ -23,11 +23,16 @@ extension SettingsTable {
                 return SettingText.bytes(text).flatMap { memoryLimits.contains($0) ? $0 : nil }
             }),
         .share(
-            "memory.responses", \.memory.responseBytes, in: budgetSizes, oneIn: 5, atMost: 1 << 30,
+            "memory.responses", \.memory.responseBytes, in: budgetSizes, oneIn: 6, atMost: 1 << 30,
             about: """
                 Memory for records on their way to consumers, over all protocols. As it fills, \
                 responses get smaller, and then wait.
                 """),
+        .share(
+            "memory.forwarding", \.memory.forwardingBytes, in: budgetSizes, oneIn: 16,
+            atMost: 256 << 20,
+            about:
+                "Memory for records that gRPC consumers get from another server through this one."),
         .share(
             "memory.grpc_requests", \.memory.grpcRequestBytes, in: budgetSizes, oneIn: 16,
             atMost: 256 << 20,

@@ -60,6 +60,7 @@ package final class ServerLimits: Sendable {
         let buffers = [
             ("kafka.limits.total", memory.kafkaRequests),
             ("memory.grpc_requests", memory.grpcRequests), ("memory.responses", memory.responses),
+            ("memory.forwarding", memory.forwarded),
         ].compactMap { setting, budget in
             budget.map {
                 Budget(

@@ -74,7 +74,9 @@ package final class ReplicaManager: Sendable {
             wal: wal, copyBytesPerSecond: settings.copyBytesPerSecond,
             producers: ProducerTally(
                 countMax: settings.memory.producerBytes / ProducerTally.producerSize,
-                idleMin: settings.memory.producerIdleMilliseconds), locks: SystemLock.make)
+                // The time of a producer's last batch is that of the housekeeping before it.
+                idleMin: settings.memory.producerIdleMilliseconds
+                    + settings.housekeepingMilliseconds), locks: SystemLock.make)
         startShards(settings, hasPeers: hasPeers)
     }
 
@@ -82,7 +84,9 @@ package final class ReplicaManager: Sendable {
         var nodeSettings = ReplicaNode.Settings(identity, hasPeers: hasPeers)
         nodeSettings.housekeepingMilliseconds = settings.housekeepingMilliseconds
         let replication = settings.memory.replicationBytes
-        nodeSettings.cacheBytesMax = min(nodeSettings.cacheBytesMax, replication / 4)
+        // The shards divide only a large cache among themselves.
+        let cache = replication / 4 / shards.count
+        if cache < 12 << 20 { nodeSettings.cacheBytesMax = cache }
         nodeSettings.waitingBytesMax = min(nodeSettings.waitingBytesMax, replication / 8)
         var cleaner = settings.cleaner
         cleaner.limits.freeMin = settings.diskCriticalBytes

@@ -5,9 +5,11 @@ internal import Synchronization
 
 /// Counts the bytes of one kind of buffer for the whole server, and makes callers wait for room.
 ///
-/// Waiting is first come, first served, in two queues: large amounts may fill only three quarters of
-/// the budget, so that they never hold up small ones. Any amount is granted while three quarters are
-/// free, so one batch always fits.
+///     0 ──── large amounts ──── 1/2 ── medium ── 3/4 ── small ── limit
+///
+/// Each class of size has its own queue, first come, first served, which moves while the use is below
+/// its mark. So smaller amounts never wait behind larger ones, and any batch fits. The last large amount
+/// may cross its mark, and then moves the other marks by as much.
 ///
 /// Any thread may call.
 package final class MemoryBudget: Sendable {
@@ -22,39 +24,29 @@ package final class MemoryBudget: Sendable {
 
     private struct State {
         var used = 0
-        /// The part of ``used`` by which callers that could not wait have exceeded three quarters.
+        /// The part of ``used`` by which large amounts, and those that could not wait, exceed half.
         var excess = 0
-        var small = Deque<Request>()
-        var large = Deque<Request>()
+        /// By class, in the order of the tickets.
+        var queues = [Deque<Request>](repeating: [], count: 3)
+        var waitingCount = 0
         var ticketCount: UInt64 = 0
     }
 
+    private static let (large, medium, small) = (0, 1, 2)
+
     package let limit: Int
-    /// The largest amount that is small.
-    private let smallMax: Int
-    private var largeLimit: Int { limit / 4 * 3 }
     private let state = Mutex(State())
 
-    package init(limit: Int) {
-        self.limit = limit
-        smallMax = min(256 << 10, limit / 16)
-    }
+    package init(limit: Int) { self.limit = limit }
 
     package var used: Int { state.withLock { $0.used } }
-    package var waitingCount: Int { state.withLock { $0.small.count + $0.large.count } }
+    package var waitingCount: Int { state.withLock { $0.waitingCount } }
 
-    /// The bytes that a large amount could have without waiting.
-    package var room: Int {
-        state.withLock { $0.large.isEmpty ? max(0, largeLimit - $0.used) : 0 }
-    }
+    /// The bytes that are left before large amounts wait.
+    package var room: Int { state.withLock { max(0, limit / 2 - $0.used) } }
 
     /// Counts bytes that are in memory already, also beyond the limit.
-    package func take(_ bytes: Int) {
-        state.withLock { state in
-            state.used += bytes
-            state.excess = min(state.excess + bytes, max(0, state.used - largeLimit))
-        }
-    }
+    package func take(_ bytes: Int) { state.withLock { add(bytes, as: Self.large, to: &$0) } }
 
     /// Takes bytes if that needs no waiting.
     ///
@@ -62,74 +54,85 @@ package final class MemoryBudget: Sendable {
     ///   - total: The caller's whole amount, which selects the queue.
     ///   - hasWaited: Whether the caller has had its turn, and needs more than it knew then.
     func tryTake(_ bytes: Int, of total: Int, hasWaited: Bool) -> Bool {
-        state.withLock { state in
-            let isSmall = total <= smallMax
-            let isNext = hasWaited || (isSmall ? state.small.isEmpty : state.large.isEmpty)
-            guard isNext, hasWaited && isSmall || fits(bytes, isSmall: isSmall, in: state)
-            else { return false }
-            state.used += bytes
+        let size = sizeClass(total)
+        return state.withLock { state in
+            guard hasWaited && size == Self.small || admits(size, in: state) else { return false }
+            add(bytes, as: size, to: &state)
             return true
         }
     }
 
     /// Takes bytes now and returns `nil`, or later and then calls `grant`, on any thread.
-    package func take(_ bytes: Int, orWait grant: @escaping @Sendable () -> Void) -> Ticket? {
-        state.withLock { state in
-            let isSmall = bytes <= smallMax
-            if isSmall ? state.small.isEmpty : state.large.isEmpty,
-                fits(bytes, isSmall: isSmall, in: state)
-            {
-                state.used += bytes
+    ///
+    /// - Parameter earlier: A ticket that the caller had to give up, whose place it gets back.
+    package func take(
+        _ bytes: Int, resuming earlier: Ticket? = nil, orWait grant: @escaping @Sendable () -> Void
+    ) -> Ticket? {
+        let size = sizeClass(bytes)
+        return state.withLock { state in
+            guard !admits(size, in: state) else {
+                add(bytes, as: size, to: &state)
                 return nil
             }
             state.ticketCount += 1
-            let request = Request(
-                ticket: Ticket(number: state.ticketCount), bytes: bytes, grant: grant)
-            if isSmall { state.small.append(request) } else { state.large.append(request) }
-            return request.ticket
+            let ticket = earlier ?? Ticket(number: state.ticketCount)
+            let place = state.queues[size].lastIndex { $0.ticket.number < ticket.number }
+            state.queues[size].insert(
+                Request(ticket: ticket, bytes: bytes, grant: grant), at: (place ?? -1) + 1)
+            state.waitingCount += 1
+            return ticket
         }
     }
 
     /// Gives up a place in a queue; a grant that is under way still arrives.
     package func cancel(_ ticket: Ticket) {
-        change { state in
-            if let place = state.small.firstIndex(where: { $0.ticket == ticket }) {
-                state.small.remove(at: place)
-            } else if let place = state.large.firstIndex(where: { $0.ticket == ticket }) {
-                state.large.remove(at: place)
+        // The callback is released outside of the lock.
+        _ = state.withLock { state -> Request? in
+            for size in state.queues.indices {
+                guard let place = state.queues[size].firstIndex(where: { $0.ticket == ticket })
+                else { continue }
+                state.waitingCount -= 1
+                return state.queues[size].remove(at: place)
             }
+            return nil
         }
     }
 
     package func giveBack(_ bytes: Int) {
         guard bytes > 0 else { return }
-        change { state in
-            state.used -= bytes
-            state.excess = min(state.excess, max(0, state.used - largeLimit))
-            precondition(state.used >= 0, "gave back more than was taken")
-        }
-    }
-
-    private func fits(_ bytes: Int, isSmall: Bool, in state: State) -> Bool {
-        state.used + bytes <= (isSmall ? limit + state.excess : largeLimit)
-            || state.used <= limit / 4
-    }
-
-    /// Changes the state, and grants the requests that then fit.
-    private func change(_ body: (inout State) -> Void) {
         let granted = state.withLock { state -> [Request] in
-            body(&state)
+            state.used -= bytes
+            precondition(state.used >= 0, "gave back more than was taken")
+            state.excess = min(state.excess, max(0, state.used - limit / 2))
             var granted: [Request] = []
-            while let next = state.large.first, fits(next.bytes, isSmall: false, in: state) {
-                state.used += next.bytes
-                granted.append(state.large.removeFirst())
+            for size in state.queues.indices where state.waitingCount > 0 {
+                while isBelowMark(size, in: state), let next = state.queues[size].popFirst() {
+                    add(next.bytes, as: size, to: &state)
+                    granted.append(next)
+                }
             }
-            while let next = state.small.first, fits(next.bytes, isSmall: true, in: state) {
-                state.used += next.bytes
-                granted.append(state.small.removeFirst())
-            }
+            state.waitingCount -= granted.count
             return granted
         }
         for request in granted { request.grant() }
+    }
+
+    private func sizeClass(_ bytes: Int) -> Int {
+        if bytes <= min(256 << 10, limit / 64) { return Self.small }
+        return bytes <= min(2 << 20, limit / 16) ? Self.medium : Self.large
+    }
+
+    private func isBelowMark(_ size: Int, in state: State) -> Bool {
+        state.used < limit / 2 + size * (limit / 4) + (size == Self.large ? 0 : state.excess)
+    }
+
+    private func admits(_ size: Int, in state: State) -> Bool {
+        state.queues[size].isEmpty && isBelowMark(size, in: state)
+    }
+
+    private func add(_ bytes: Int, as size: Int, to state: inout State) {
+        state.used += bytes
+        guard size == Self.large else { return }
+        state.excess = min(state.excess + bytes, max(0, state.used - limit / 2))
     }
 }

@@ -7,6 +7,7 @@ package struct MemorySettings: Sendable, Equatable {
     /// The limit of the process; 0 if there is none.
     package var limit = 0
     package var responseBytes = 1 << 30
+    package var forwardingBytes = 256 << 20
     package var grpcRequestBytes = 256 << 20
     package var replicationBytes = 512 << 20
     package var producerBytes = 1 << 30

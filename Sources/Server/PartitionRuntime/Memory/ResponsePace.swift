@@ -13,7 +13,7 @@ package struct ResponsePace: Sendable {
 
     /// The size of the next response; a first batch may exceed it.
     package func size(in budget: MemoryBudget) -> Int {
-        max(Self.sizeMin, min(sizeMax, budget.room / 8))
+        max(Self.sizeMin, min(sizeMax, budget.room / 4))
     }
 
     /// Notes how long the socket took to accept a response.

@@ -7,13 +7,23 @@ package final class ServerMemory: Sendable {
     package let settings: MemorySettings
     /// The responses of all protocols, until their sockets have taken them.
     package let responses: MemoryBudget
+    /// The messages of consumers that other servers answer.
+    ///
+    /// In one budget with the responses, two servers that forward to each other would deadlock.
+    package let forwarded: MemoryBudget
     package let grpcRequests: MemoryBudget
     private let kafka = Mutex<MemoryBudget?>(nil)
 
     package init(_ settings: MemorySettings = MemorySettings()) {
         self.settings = settings
         responses = MemoryBudget(limit: settings.responseBytes)
+        forwarded = MemoryBudget(limit: settings.forwardingBytes)
         grpcRequests = MemoryBudget(limit: settings.grpcRequestBytes)
+    }
+
+    /// Whether anybody waits in one of the budgets.
+    package var hasWaiters: Bool {
+        [responses, forwarded, grpcRequests, kafkaRequests].contains { $0?.waitingCount ?? 0 > 0 }
     }
 
     /// The budget of the Kafka listeners, whose own settings size it; `nil` without any.

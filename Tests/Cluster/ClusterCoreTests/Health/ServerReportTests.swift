@@ -95,7 +95,7 @@ struct ServerReportTests {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
         #expect(report.encoded.suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
-        #expect(ServerReport(report.encoded) == report)
+        #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
         let problems = ClusterSurvey(

@@ -158,8 +158,8 @@ struct KafkaConnectionTests {
                 connections.append((channel, counter))
                 if Self.readsOn(channel, counter) { reading.append(channel) }
             }
-            // Large requests get three quarters of the budget.
-            #expect(reading.count == 3 && fixture.budget.waitingCount == 7)
+            // Large requests get half of the budget.
+            #expect(reading.count == 2 && fixture.budget.waitingCount == 8)
             for channel in reading {
                 // Connections that may read are never stopped in the middle of a request.
                 for _ in 0..<14 {

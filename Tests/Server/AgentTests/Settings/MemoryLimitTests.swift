@@ -46,7 +46,7 @@ struct MemoryLimitTests {
         let values = try loader.load().entries.filter {
             ["kafka.limits.total", "memory.limit", "memory.responses"].contains($0.key)
         }
-        #expect(values.map(\.value) == ["512MiB", "256MiB", "51MiB"])
+        #expect(values.map(\.value) == ["512MiB", "256MiB", "42MiB"])
         #expect(loader.warnings().first?.contains("memory.limit (256MiB)") == true)
     }
 }

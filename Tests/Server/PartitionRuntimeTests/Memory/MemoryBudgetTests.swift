@@ -20,32 +20,30 @@ struct MemoryBudgetTests {
         }
     }
 
-    @Test("grant in the order of arrival, and let small amounts pass large ones")
-    func order() throws {
-        let calls = Calls()
-        #expect(budget.take(10 * Self.mebibyte, orWait: calls.callback(0)) == nil)
-        let first = try #require(budget.take(8 * Self.mebibyte, orWait: calls.callback(1)))
-        // These would fit.
-        #expect(budget.take(Self.mebibyte, orWait: calls.callback(2)) != nil)
-        #expect(budget.take(2 * Self.mebibyte, orWait: calls.callback(3)) != nil)
-        #expect(budget.take(1000, orWait: calls.callback(4)) == nil && budget.room == 0)
-        budget.cancel(first)
-        #expect(calls.all == [2])
-        budget.giveBack(10 * Self.mebibyte)
-        #expect(calls.all == [2, 3] && budget.used == 3 * Self.mebibyte + 1000)
+    private func take(_ mebibytes: Double, _ calls: Calls, _ number: Int) -> MemoryBudget.Ticket? {
+        budget.take(Int(mebibytes * Double(Self.mebibyte)), orWait: calls.callback(number))
     }
 
-    @Test("grant one amount above the limit at a time")
-    func oversized() {
+    @Test("grant in the order of arrival, which a caller that comes back keeps")
+    func order() throws {
         let calls = Calls()
-        budget.take(30 * Self.mebibyte)
-        // Bytes that could not wait leave the last quarter to small amounts.
-        #expect(budget.take(1000, orWait: calls.callback(2)) == nil)
-        budget.giveBack(30 * Self.mebibyte)
-        #expect(budget.take(20 * Self.mebibyte, orWait: calls.callback(0)) == nil)
-        #expect(budget.take(20 * Self.mebibyte, orWait: calls.callback(1)) != nil)
-        budget.giveBack(20 * Self.mebibyte)
-        #expect(calls.all == [1])
+        #expect(take(8, calls, 0) == nil)
+        let tickets = (1...4).compactMap { take(4, calls, $0) }
+        try #require(tickets.count == 4)
+        budget.cancel(tickets[0])
+        budget.cancel(tickets[1])
+        _ = budget.take(4 * Self.mebibyte, resuming: tickets[1], orWait: calls.callback(5))
+        budget.giveBack(8 * Self.mebibyte)
+        #expect(calls.all == [5, 3] && budget.waitingCount == 1)
+    }
+
+    @Test("keep a quarter for each smaller class, also beside an amount above the limit")
+    func classes() {
+        let calls = Calls()
+        #expect(take(40, calls, 0) == nil && take(40, calls, 1) != nil)
+        #expect((0..<10).count { _ in take(1, calls, 2) == nil } == 4)
+        #expect((0..<100).count { _ in take(0.125, calls, 3) == nil } == 32)
+        #expect(calls.all.isEmpty && budget.room == 0)
     }
 
     @Test("count a claim as long as it lives, and tell what a refused one lacks")
@@ -63,7 +61,7 @@ struct MemoryBudgetTests {
     @Test("keep nothing for a task that was cancelled while it waited")
     func cancelled() async {
         budget.take(16 * Self.mebibyte)
-        let task = Task { [budget] in try await Reservation.wait(for: 1 << 20, in: budget) }
+        let task = Task { [budget] in try await Reservation.wait(for: 2 << 20, in: budget) }
         while budget.waitingCount == 0 { await Task.yield() }
         task.cancel()
         await #expect(throws: Fault.self) { try await task.value }
@@ -93,7 +91,7 @@ struct MemoryBudgetTests {
     @Test("make responses smaller for a slow reader, and for all when they are short")
     func pace() {
         var pace = ResponsePace()
-        #expect(pace.size(in: budget) == 3 * Self.mebibyte / 2)
+        #expect(pace.size(in: budget) == 2 * Self.mebibyte)
         pace.note(1_000_000, sentIn: 4_000_000_000)
         #expect(pace.size(in: budget) == 250_000)
         pace.note(250_000, sentIn: 1000)
