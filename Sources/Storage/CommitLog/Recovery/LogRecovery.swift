@@ -67,6 +67,8 @@ struct LogRecovery {
     private(set) var checkpoint: Checkpoint?
     /// Valid headers of frames with damaged payloads.
     private(set) var flawedHeaders: [FrameHeader] = []
+    /// A store in which the owner's durable entry ends at another offset than the owner has recorded.
+    private var contradictingStore: String?
 
     init(
         directory: String, group: UInt64, fileSystem: any FileSystem, settings: LogSettings,
@@ -133,10 +135,10 @@ struct LogRecovery {
         guard settings.isMended, report.damages.isEmpty else { return verdict }
         let outdated = try onDisk { [self] () throws(FileError) in
             try survey.outdatedStore(
-                from: recordedStart.flatMap(survey.firstStore) ?? 0, by: checkpoint,
+                from: recordedStart.flatMap(survey.firstStore) ?? 0, by: checkpoint, vouched,
                 hasGaps: !verdict.gaps.isEmpty)
         }
-        if let outdated {
+        if let outdated = outdated ?? contradictingStore {
             damage(.zero ..< .zero, outdated, 0, "the file does not match the log's other files")
         }
         return verdict
@@ -373,9 +375,16 @@ struct LogRecovery {
         let stores = survey.stores
         guard startSegment < stores.count else { return }
         for number in startSegment..<stores.count {
-            let store = stores[number]
+            var store = stores[number]
             let isStart = number == startSegment
             let from = isStart ? startPosition : UInt64(StoreHeader.size)
+            // Frames behind the end are those of a failed write, or were replaced. Taken for entries,
+            // they would make the next store look like a torn tail.
+            if survey.isClosedDurably(number, by: checkpoint, vouched),
+                let end = store.header.end(before: stores[number + 1].header), end.size >= from
+            {
+                store.fileSize = min(store.fileSize, end.size)
+            }
             let builder = try makeBuilder(store, from: from)
             found.append(Found(store: store, builder: builder, end: from, wasScanned: true))
             try scan(number: number, from: from)
@@ -400,6 +409,11 @@ struct LogRecovery {
                     let position = scanner.position - UInt64(frame.frameLength)
                     let isNewRun = try add(
                         frame, at: position, in: number, scanner, isBroken: isBroken)
+                    if frame.kind.isEntry, frame.kind != .gap, !store.header.isCleaned,
+                        frame.index == vouched.index, frame.endOffset != vouched.end
+                    {
+                        contradictingStore = store.path
+                    }
                     if isNewRun, position > from { found[number].isIndexed = false }
                     if found[number].isIndexed {
                         found[number].builder.note(

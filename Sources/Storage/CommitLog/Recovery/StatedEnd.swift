@@ -68,26 +68,38 @@ struct StatedEnd {
 }
 
 extension LogSurvey {
+    /// Whether the store after one is known to be durable, so that its header tells where that one ends.
+    func isClosedDurably(_ place: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent) -> Bool
+    {
+        guard place + 1 < stores.count else { return false }
+        return stores[place].header.baseOffset < checkpoint?.segment ?? .zero
+            || stores[place + 1].header.baseIndex <= vouched.index
+    }
+
     /// The first store that may have entries which a truncation has replaced.
     ///
     /// - Parameters:
     ///   - first: The place of the log's first store.
     ///   - hasGaps: Whether the scan has found entries missing, which explains a store that is too short.
     func outdatedStore(
-        from first: Int, by checkpoint: Checkpoint?, hasGaps: Bool
+        from first: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent, hasGaps: Bool
     ) throws(FileError) -> String? {
         for place in stores.indices.dropFirst(first) where !stores[place].header.isCleaned {
             let (store, base) = (stores[place], stores[place].header.baseOffset)
             let next = stores.dropFirst(place + 1).first?.header
             var ends: [(StatedEnd, isDurable: Bool)] = []
-            // Until a checkpoint covers a closed store, a power failure may undo any write to it.
+            // Until the next store is durable, a power failure may undo any write to a closed one.
             if let end = next.flatMap(store.header.end),
-                checkpoint.map({ base < $0.segment }) ?? true
+                checkpoint == nil || isClosedDurably(place, by: checkpoint, vouched)
             {
+                if let checkpoint, checkpoint.segment == base, checkpoint.nextIndex > end.nextIndex
+                {
+                    return store.path
+                }
                 let stated = StatedEnd(
                     position: end.size, nextIndex: end.nextIndex, nextOffset: end.nextOffset,
                     excludesMore: checkpoint == nil)
-                ends.append((stated, checkpoint != nil))
+                ends.append((stated, base < checkpoint?.segment ?? .zero))
             }
             if let checkpoint, checkpoint.segment == base {
                 let stated = StatedEnd(

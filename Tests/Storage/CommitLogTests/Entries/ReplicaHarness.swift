@@ -16,7 +16,8 @@ struct ReplicaHarness {
 
     init(
         disk: SimulatedFileSystem = SimulatedFileSystem(), seed: UInt64 = 1,
-        committedHint: LogIndex = .zero, _ change: (inout LogSettings) -> Void = { _ in }
+        committedHint: LogIndex = .zero, vouched: DurableExtent = .none,
+        _ change: (inout LogSettings) -> Void = { _ in }
     ) throws {
         self.disk = disk
         try disk.createDirectory(LogHarness.directory)
@@ -28,7 +29,7 @@ struct ReplicaHarness {
         change(&settings)
         log = try Log(
             directory: LogHarness.directory, group: LogHarness.group, on: disk, settings: settings,
-            now: Self.now, seed: seed, committedHint: committedHint)
+            now: Self.now, seed: seed, committedHint: committedHint, vouched: vouched)
     }
 
     /// Opens the log again, as after a restart of the process.

@@ -20,7 +20,11 @@ struct ReplacedEntriesTests {
         replacedSizes: [Int], rolls: Bool, rollsAtCut: Bool = false
     ) throws -> (ReplicaHarness, older: SimulatedFileSystem) {
         let harness = try ReplicaHarness()
-        try harness.lead(1, 0..<1)
+        try harness.lead(1, 0..<0)
+        // Without the file of producers, a start then scans all stores.
+        let batch = LogHarness.batch(0, size: 20)
+        BatchHeader.number(batch.mutableBytes, producerID: 7, epoch: 0, baseSequence: 0)
+        _ = harness.log.append([batch], now: ReplicaHarness.now)
         for size in replacedSizes { try harness.append(100..<101, size: size) }
         try harness.log.sync()
         let older = harness.disk.copy(seed: 1)
@@ -75,6 +79,33 @@ struct ReplacedEntriesTests {
         harness.disk.restore(first, from: older)
         harness.disk.erase(LogHarness.directory + "/checkpoint")
         try expectNoticed(harness)
+    }
+
+    @Test(
+        "is noticed or harmless beside an older or lost file, once the owner has recorded a later entry",
+        arguments: ["checkpoint", "producers", "lineage"],
+        [(false, false), (true, false), (false, true)])
+    func recorded(file: String, layout: (rolls: Bool, rollsAtCut: Bool)) throws {
+        let (harness, older) = try make(
+            replacedSizes: [Int](repeating: 20, count: 8), rolls: layout.rolls,
+            rollsAtCut: layout.rollsAtCut)
+        let (path, log) = (LogHarness.directory + "/" + file, harness.log)
+        let vouched = DurableExtent(index: log.lastIndex, end: log.nextOffset)
+        harness.disk.restore(first, from: older)
+        if file == "checkpoint" {
+            harness.disk.restore(path, from: older)
+        } else {
+            harness.disk.erase(path)
+        }
+        let report = try LogVerifier.verify(
+            directory: LogHarness.directory, group: LogHarness.group, on: harness.disk,
+            vouched: vouched, isMended: true)
+        let reopened = try ReplicaHarness(
+            disk: harness.disk, committedHint: log.lastIndex, vouched: vouched)
+        #expect(report.damages.isEmpty == reopened.log.recovery.damages.isEmpty)
+        if report.damages.isEmpty {
+            #expect(try reopened.numbers() == (layout.rolls ? [0, 1, 2] : [0, 1]))
+        }
     }
 
     @Test("is beyond repair in place if it appears while the log is open")
