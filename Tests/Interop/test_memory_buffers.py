@@ -162,14 +162,14 @@ def test_compressed_batches_are_decoded_a_few_at_a_time(binary, tmp_path):
 
 def test_servers_that_forward_to_each_other_do_not_wait_for_each_other(binary, tmp_path):
     settings = {"memory.responses": "8MiB", "memory.forwarding": "4MiB"}
-    with limited(binary, tmp_path, 2, **settings) as servers:
+    with limited(binary, tmp_path, 3, **settings) as servers:
         clients = [Client(server.channel()) for server in servers]
-        clients[0].create("both", 2)
-        for partition in (0, 1) * 4:
-            clients[0].produce("both", [b"x" * 900_000], partition)
+        create(servers, "orders", 3)
+        for partition in (0, 1, 2) * 4:
+            clients[0].produce("orders", [b"x" * 900_000], partition)
         with concurrent.futures.ThreadPoolExecutor(48) as pool:
             counts = pool.map(
-                lambda number: len(clients[number % 2].read("both", partition=number // 2 % 2)),
+                lambda number: len(clients[number % 3].read("orders", partition=number // 3 % 3)),
                 range(48))
             assert list(counts) == [4] * 48
 

@@ -237,19 +237,21 @@ extension KafkaConnection {
             note(
                 answer.id, links: entries.compactMap { TraceContext(ofFirstRecordIn: $0.batch) })
         }
+        note(call, of: request, answer)
+        queue(call, from: 0, answer)
+        pause(milliseconds: wait)
+    }
+
+    /// Notes a call that has just begun, with its deadline if it is answered.
+    private func note(_ call: ProduceCall, of request: ProduceRequest, _ answer: Answer) {
+        guard request.acks != 0 else { return note(answer.id, produce: call) }
         // The registry's clock counts whole seconds, and its next one may begin at once: round up
         // and add one, so that no request times out early.
         let seconds = (Int64(max(1000, request.timeoutMs)) + 999) / 1000 + 1
-        if request.acks == 0 {
-            note(answer.id, produce: call)
-        } else {
-            note(answer.id, produce: call, deadlineSeconds: seconds) { [budget = intake.budget] in
-                call.count(in: budget)
-                call.expire()
-            }
+        note(answer.id, produce: call, deadlineSeconds: seconds) { [budget = intake.budget] in
+            call.count(in: budget)
+            call.expire()
         }
-        queue(call, from: 0, answer)
-        pause(milliseconds: wait)
     }
 
     private func queue(_ call: ProduceCall, from first: Int, _ answer: Answer) {

@@ -28,8 +28,8 @@ final class MessageIntake: Sendable {
     private let copyCount: Int
 
     /// Creates an intake for messages that are in memory a number of times.
-    init(in budget: MemoryBudget, copyCount: Int = 1) {
-        bytes = Intake(in: budget)
+    init(in budget: MemoryBudget, copyCount: Int = 1, wholeMax: Int = .max) {
+        bytes = Intake(in: budget, wholeMax: wholeMax)
         self.copyCount = copyCount
     }
 

@@ -87,7 +87,8 @@ struct Relay: Sendable {
         _ request: Request, _ call: PassedCall, from server: ServerDescription,
         to writer: RPCWriter<Response>, in flow: ResponseFlow
     ) async throws {
-        let intake = MessageIntake(in: broker.memory.forwarded, copyCount: 2)
+        let budget = broker.memory.forwarded
+        let intake = MessageIntake(in: budget, copyCount: 2, wholeMax: budget.limit / 64)
         let number = connections.intakes.add(intake)
         defer {
             connections.intakes.remove(number)

@@ -29,9 +29,16 @@ package final class Intake: Sendable {
     private static let bytesBeforeReserving = 16 << 10
 
     package let budget: MemoryBudget
+    private let wholeMax: Int
     private let state = Mutex(State())
 
-    package init(in budget: MemoryBudget) { self.budget = budget }
+    /// Creates an intake.
+    ///
+    /// - Parameter wholeMax: The bytes of complete messages above which no further one is begun.
+    package init(in budget: MemoryBudget, wholeMax: Int = .max) {
+        self.budget = budget
+        self.wholeMax = wholeMax
+    }
 
     deinit { close() }
 
@@ -66,15 +73,16 @@ package final class Intake: Sendable {
     ) -> Bool {
         let verdict = change { state -> Bool? in
             guard state.wanted == nil, !state.isClosed else { return false }
+            let isAhead = state.held - partial > wholeMax
             if state.expected > 0 || state.held <= Self.bytesBeforeReserving
                 || state.held + missing <= Self.bytesFree
-                || missing == 0 && self.budget.room > 0
+                || missing == 0 && !isAhead && self.budget.room > 0
             {
                 return true
             }
             state.resume = resume()
-            // Between messages, wait for the sender's own ones.
-            guard missing > 0 else { return false }
+            // Wait for the sender's own messages.
+            guard missing > 0, !isAhead else { return false }
             (state.wanted, state.expected) = ((partial, nil), missing)
             return nil
         }

@@ -150,7 +150,9 @@ struct LogRecovery {
             checkpoint = survey.moved(found, toStart: vouched.start)
         }
         try survey.rejectOlderStores(from: recordedStart ?? .zero)
-        if try checkpointPredatesStore() { checkpoint?.position = UInt64(StoreHeader.size) }
+        if try survey.hasReplacedStore(of: checkpoint) {
+            checkpoint?.position = UInt64(StoreHeader.size)
+        }
         report.strayNames = survey.strayNames
         report.damages = survey.damages
     }
@@ -214,26 +216,6 @@ struct LogRecovery {
             try active.store.sync()
             try fileSystem.syncDirectory(directory)
             return active
-        }
-    }
-
-    /// Whether the checkpoint's position is one in a lost store, whose replacement has the same name.
-    private func checkpointPredatesStore() throws(LogError) -> Bool {
-        guard let checkpoint,
-            let store = survey.stores.first(where: { $0.header.baseOffset == checkpoint.segment }),
-            store.header.baseIndex >= checkpoint.nextIndex
-        else { return false }
-        let scanner = StoreScanner(
-            store.file, group: survey.group, salt: store.header.salt,
-            from: UInt64(StoreHeader.size), end: store.fileSize)
-        // The checkpoint covers no entry of this store, so none can lie before its position.
-        return try onDisk { () throws(FileError) in
-            while scanner.position < checkpoint.position,
-                case .frame(let frame) = try scanner.next(checkingPayloads: false)
-            {
-                if frame.kind.isEntry { return true }
-            }
-            return false
         }
     }
 

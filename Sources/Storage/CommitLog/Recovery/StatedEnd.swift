@@ -68,6 +68,26 @@ struct StatedEnd {
 }
 
 extension LogSurvey {
+    /// Whether the checkpoint's position is one in a lost store, whose replacement has the same name.
+    func hasReplacedStore(of checkpoint: Checkpoint?) throws(LogError) -> Bool {
+        guard let checkpoint,
+            let store = stores.first(where: { $0.header.baseOffset == checkpoint.segment }),
+            store.header.baseIndex >= checkpoint.nextIndex
+        else { return false }
+        let scanner = StoreScanner(
+            store.file, group: group, salt: store.header.salt,
+            from: UInt64(StoreHeader.size), end: store.fileSize)
+        // The checkpoint covers no entry of this store, so none can lie before its position.
+        return try onDisk { () throws(FileError) in
+            while scanner.position < checkpoint.position,
+                case .frame(let frame) = try scanner.next(checkingPayloads: false)
+            {
+                if frame.kind.isEntry { return true }
+            }
+            return false
+        }
+    }
+
     /// Whether the store after one is known to be durable, so that its header tells where that one ends.
     func isClosedDurably(_ place: Int, by checkpoint: Checkpoint?, _ vouched: DurableExtent) -> Bool
     {
