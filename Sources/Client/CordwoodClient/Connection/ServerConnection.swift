@@ -121,8 +121,8 @@ final class ServerConnection: Sendable {
         return try await callAgain(body)
     }
 
-    /// Makes a unary call that changes nothing, and repeats it once on a new connection if the first
-    /// one was lost under it.
+    /// Makes a unary call that changes nothing, and repeats it on a new connection if the first one was
+    /// lost under it.
     ///
     /// A server that closes a connection for its age may miss a call that is on its way.
     func read<Answer>(
@@ -132,6 +132,14 @@ final class ServerConnection: Sendable {
             return try await call(body)
         } catch {
             guard error.isFromLostStream else { throw error }
+        }
+        // On a busy machine the transport may give the next attempts the same connection.
+        for _ in 0..<2 {
+            do throws(CordwoodError) {
+                return try await callAgain(body)
+            } catch {
+                guard error.isFromLostStream else { throw error }
+            }
         }
         return try await callAgain(body)
     }
