@@ -21,13 +21,11 @@ STALL = 3
 BATCH_COUNT = 6
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["standalone", "cluster"])
-def count(request):
-    return request.param
-
-
-@pytest.fixture
-def servers(binary, tmp_path, count):
+@pytest.fixture(params=[1, 3], ids=["standalone", "cluster"])
+def servers(binary, tmp_path, request):
+    count, name = request.param, request.node.name
+    if count > 1 and SCALE == 1 and "grpc]" not in name and "stays" not in name:
+        pytest.skip("the gate runs only forwarded consumers on three servers")
     with limited(binary, tmp_path, count, **{"limits.connection.stall": f"{STALL}s"}) as servers:
         yield servers
         wait_until_released(servers)
