@@ -199,15 +199,17 @@ public final class Log {
         lastCheckpoint = result.checkpoint
         highWatermark = result.durableOffset
 
+        let staleCount = result.countBelowHoles(in: segments, logStart: logStartOffset, settings)
         (producers, transactions) = try ProducerRecovery(
-            directory: directory, group: group, fileSystem: fileSystem, segments: segments,
+            directory: directory, group: group, fileSystem: fileSystem,
+            segments: Array(segments[staleCount...]),
             nextIndex: result.nextIndex, checkpoint: result.checkpoint, termHistory: termHistory,
             limits: settings.producerLimits, now: now,
             readOnlyEnd: result.isUsable ? nil : result.nextOffset,
             refusesDamage: settings.isMended && result.isUsable && result.regions.isEmpty
         ).run(settlingThrough: result.regions.isEmpty ? committedHint : .zero)
         producerTime = producers.latestUse ?? now
-        if state == .open { dropBelowHoles() }
+        dropBelowHoles(count: staleCount)
         try restoreHead()
         try beginCommitted(committedHint)
         settleTransactions()

@@ -141,20 +141,12 @@ extension Log {
         number + 1 < closed.count ? closed[number + 1].header : active.header
     }
 
-    /// Drops segments below the log start whose successor is missing: their removal was
-    /// interrupted.
-    func dropBelowHoles() {
-        guard settings.commitRule == .byCaller else { return }
-        for number in closed.indices.reversed() {
-            let next = header(after: number)
-            guard next.baseOffset <= logStartOffset, closed[number].header.end(before: next) == nil
-            else { continue }
-            for segment in closed[...number] {
-                removable.append(RemovableSegment(segment: segment, end: next.baseOffset))
-            }
-            closed.removeFirst(number + 1)
-            return
-        }
+    /// Drops the first closed segments, which recovery has found below a missing one.
+    func dropBelowHoles(count: Int) {
+        guard count > 0 else { return }
+        let end = header(after: count - 1).baseOffset
+        removable += closed[..<count].map { RemovableSegment(segment: $0, end: end) }
+        closed.removeFirst(count)
     }
 
     /// The files of removed segments, once the new log start offset and a later segment are durable;
@@ -213,5 +205,19 @@ public struct SegmentRemoval: Sendable {
     func runAfterSwap() throws(FileError) {
         try fileSystem.syncDirectory(directory)
         try run().get()
+    }
+}
+
+extension LogRecovery.Result {
+    /// The number of segments below the log start that lie before a missing one.
+    ///
+    /// Their removal was interrupted. Their outdated sequence numbers would have the next batches of
+    /// producers refused.
+    func countBelowHoles(in segments: [Segment], logStart: Offset, _ settings: LogSettings) -> Int {
+        guard settings.commitRule == .byCaller, isUsable else { return 0 }
+        return segments.indices.dropFirst().last { number in
+            let (header, next) = (segments[number - 1].header, segments[number].header)
+            return next.baseOffset <= logStart && header.end(before: next) == nil
+        } ?? 0
     }
 }

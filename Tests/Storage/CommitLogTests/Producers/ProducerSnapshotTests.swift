@@ -101,6 +101,28 @@ struct ProducerSnapshotTests {
         #expect(harness.appendProduced(batch(sequence: 7)) == [.gap(expected: 6, received: 7)])
     }
 
+    @Test("are not taken from a store that lies below the log start and before a missing one")
+    func belowHole() throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<0)
+        for sequence: Int32 in 0..<3 {
+            _ = harness.log.append(
+                [batch(sequence == 2 ? 8 : 7, sequence: sequence)], now: ReplicaHarness.now)
+            try harness.log.roll(now: ReplicaHarness.now)
+        }
+        harness.log.commit(upTo: harness.log.lastIndex)
+        try harness.log.sync()
+        let vouched = DurableExtent(start: Offset(2), index: harness.log.lastIndex, end: Offset(3))
+        harness.disk.crashKeepingCache()
+        for lost in [LogHarness.store(1), path, LogHarness.directory + "/checkpoint"] {
+            harness.disk.erase(lost)
+        }
+        let log = try ReplicaHarness(
+            disk: harness.disk, committedHint: vouched.index, vouched: vouched
+        ).log
+        #expect(log.producerDescriptions.map(\.producer.id) == [8])
+    }
+
     @Test("are forgotten if retention has removed batches that the snapshot lacks")
     func outdated() throws {
         var harness = try LogHarness { $0.segmentSizeMax = 1024 }
