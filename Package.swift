@@ -277,7 +277,7 @@ let package = Package(
             [
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
-                "Peers",
+                "Peers", "HostCore",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -470,7 +470,7 @@ let package = Package(
             "Protocols/LogServiceTests",
             [
                 "BrokerSupport", "Coordinators", "Participation", "SimulatedDisk", "Disk",
-                "Compression", logging,
+                "Compression", logging, nioEmbedded, http2,
             ]),
         tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
         tests("Client/CordwoodTestingTests"),

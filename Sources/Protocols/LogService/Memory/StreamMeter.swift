@@ -8,8 +8,9 @@ internal import NIOHTTP2
 
 /// Counts the messages of an accepted gRPC stream in the server's budgets, and ends a stalled stream.
 ///
-/// A produce request counts until it is answered, any other until the next one has arrived. A
-/// consumer's messages count in its ``ResponseFlow``, and other large responses once they are written.
+/// A request counts until a response is written or, except in a produce stream, until the next one has
+/// arrived. A consumer's messages count in its ``ResponseFlow``, and other large responses once they are
+/// written.
 ///
 /// Owned by the stream's event loop.
 final class StreamMeter: ChannelDuplexHandler {
@@ -33,6 +34,8 @@ final class StreamMeter: ChannelDuplexHandler {
     private var isProducer = false
     private var responses = MessageScanner()
     private var unsentCount = 0
+    /// Whether the pieces of a frame are being written.
+    private var isCutting = false
     /// The checks since the client last made progress, which run only while the stream waits for it.
     private var idleChecks = 0
     private var timer: Scheduled<Void>?
@@ -74,6 +77,8 @@ final class StreamMeter: ChannelDuplexHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
+        // The transport flushes and writes at this event, which must not come between two pieces.
+        guard !isCutting else { return }
         if !context.channel.isWritable { watch(context) }
         context.fireChannelWritabilityChanged()
     }
@@ -89,6 +94,8 @@ final class StreamMeter: ChannelDuplexHandler {
             }
         }
         watch(context)
+        let wasWritable = context.channel.isWritable
+        isCutting = true
         repeat {
             let piece = bytes.readSlice(length: min(bytes.readableBytes, Self.pieceSize)) ?? bytes
             let isLast = bytes.readableBytes == 0
@@ -98,6 +105,8 @@ final class StreamMeter: ChannelDuplexHandler {
                 data: .byteBuffer(piece), endStream: isLast && frame.endStream)
             context.write(wrapOutboundOut(.data(payload)), promise: written)
         } while bytes.readableBytes > 0
+        isCutting = false
+        if context.channel.isWritable != wasWritable { channelWritabilityChanged(context: context) }
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
