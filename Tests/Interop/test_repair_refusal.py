@@ -9,9 +9,9 @@ import shutil
 import struct
 
 import pytest
-from confluent_kafka import Producer
 
 from damage import METADATA_LOG, Replica
+from kafka_wire import Wire, batch, produce
 from repairs import SECONDS, halt, unstarted  # noqa: F401
 from server import eventually
 
@@ -70,14 +70,21 @@ def test_a_survivor_without_its_pinned_entries_takes_the_cluster_on_after_a_repa
     survivor.settings["wal.size"] = "0"
     cluster = unstarted.start()
     [log] = logs = cluster.topic("orders")
-    cluster.lead({log: 1})
     cluster.write(logs, 5)
-    cluster.wait_until_healed([METADATA_LOG, log])
-    producer = Producer({"bootstrap.servers": survivor.kafka, "retries": 0, "log_level": 0})
-    producer.list_topics(log.topic, SECONDS)
-    for server in cluster.others(survivor):
-        server.crash()
-    producer.produce(log.topic, b"never committed", partition=0)
+
+    def appends_alone():
+        """On a busy machine the survivor may step down before the record arrives."""
+        for server in cluster.servers.values():
+            if server not in cluster.running():
+                server.start()
+        cluster.wait_until_healed([METADATA_LOG, log])
+        cluster.lead({log: 1})
+        with Wire(survivor) as wire:
+            for server in cluster.others(survivor):
+                server.crash()
+            wire.ask(produce(log.topic, batch([b"never committed"])))
+        return Replica(log.folder(survivor.data)).batches()[-1].end_offset == 6
+    eventually(appends_alone, 3 * SECONDS, "that the survivor has an entry of its own")
 
     def is_pinned():
         journal = (survivor.data / "hardstate").read_bytes()
@@ -87,7 +94,6 @@ def test_a_survivor_without_its_pinned_entries_takes_the_cluster_on_after_a_repa
         return last.end_offset == 6 and own[-1][0] + own[-1][2] == last.entry_index and last
     last = eventually(is_pinned, SECONDS, "that the journal has the last entry")
     survivor.crash()
-    producer.purge()
     os.truncate(last.store, last.position)
     (last.store.parent / "checkpoint").unlink()
 
