@@ -217,6 +217,11 @@ public final class ReplicaNode {
         replicas[replica.group] = replica
         sorted = nil
         replica.owner = owner
+        // Retention would later take such a time for the age of records that have no valid one.
+        replica.log.clockIsBehind = { [weak self] in
+            guard let self else { return false }
+            return clocks.error(at: now) ?? 0 < 0
+        }
         attachToWAL(replica)
         awake.append(replica)
         noteMembers(replica.raft.configuration, of: replica)

@@ -248,11 +248,11 @@ extension Log {
     /// Whether the active segment has reached its maximum age.
     ///
     /// A creation time far in the future comes from a wrong clock, and a rebuilt header has none.
-    /// Both count as old, since such a segment would never reach the age.
+    /// Both count as old once the clock is right, since such a segment would never reach the age.
     func segmentIsOld(_ now: Timestamp) -> Bool {
         let created = active.header.created
-        return created == .none
-            || now.milliseconds(since: created).magnitude >= settings.segmentAgeMax.magnitude
+        guard created != .none else { return !clockIsBehind() }
+        return now.milliseconds(since: created).magnitude >= settings.segmentAgeMax.magnitude
     }
 
     /// Closes the active segment if it has records and is older than the settings allow, or if all
@@ -276,7 +276,7 @@ extension Log {
             previous: StoreHeader.Previous(
                 baseOffset: active.baseOffset, size: active.size,
                 maxTimestamp: active.builder.maxTimestampOrNone),
-            created: now)
+            created: clockIsBehind() ? .none : now)
         let next: ActiveSegment
         do throws(FileError) {
             try active.removeSpareRoom()

@@ -89,6 +89,8 @@ struct PeerClocksTests {
         let before = try #require(start())
         keepHouse(others: 1)
         #expect(start() == before)
+        keepHouse(others: 40 * Self.hour)
+        #expect(harness.replica(leader)?.log.clockIsBehind() == true)
         keepHouse(others: 20 * Self.hour)
         let after = try #require(start())
         #expect(after > before)
