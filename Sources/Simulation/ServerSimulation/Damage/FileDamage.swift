@@ -65,10 +65,18 @@ struct FileDamage {
             !harmed.contains(where: { $0.group == .metadata }) || isReplaceable(process),
             !harms.contains(where: \.rollsBackVotes) || image != nil && mayForget(process)
         else { return false }
-        let moment = moment(for: harms)
+        var moment = moment(for: harms)
+        // The same goes for the entries that a running server would write to a store that is gone.
+        if moment == .running, harmed.contains(where: hasEmptyActiveStore) { moment = .afterKill }
         mark(harms, moment, of: isServerHarmed ? [] : harmed)
         perform(harms, moment, at: process, image: image)
         return true
+    }
+
+    private func hasEmptyActiveStore(_ replica: Replica) -> Bool {
+        let log = replica.log
+        return log.lastIndex < log.firstIndex
+            || log.storePath(of: log.lastIndex) != log.storePaths.last
     }
 
     /// Prefers logs with a past: most are those of the groups, and few of these have records.
