@@ -16,6 +16,7 @@ package struct StoredLog: Sendable {
     var vouched = DurableExtent.none
     var purge = PurgeExtent.none
     var pinned = LogIndex.zero
+    var witness = EntryWitness()
     /// Whether a start rebuilds the log if it may have older stores.
     var hasTwoOtherVoters = false
     /// Whether other servers have replicas of the log.
@@ -42,7 +43,7 @@ package struct StoredLog: Sendable {
         guard names?.isEmpty ?? true else {
             var report = try LogVerifier.verify(
                 directory: path, group: group, on: files, vouched: vouched, purge: purge,
-                pinned: pinned, isMended: hasCopies, progress: progress)
+                pinned: pinned, witness: witness, isMended: hasCopies, progress: progress)
             guard report.mayHaveOlderStores, hasTwoOtherVoters else { return report }
             report.mayHaveOlderStores = false
             report.damages.append(
@@ -112,7 +113,7 @@ extension StoreCheck {
                 return log
             }
             (log.vouched, log.purge, log.needsFolder) = (record.durable, record.purge, true)
-            log.pinned = record.pinnedIndex
+            (log.pinned, log.witness) = (record.pinnedIndex, record.lastEntry)
             return log
         }
         var logs = [log("meta", .metadata, GroupID.metadata.high)]

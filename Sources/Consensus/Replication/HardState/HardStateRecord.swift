@@ -15,7 +15,7 @@ public import Records
 ///   4   1  version = 1                      64   8  vote: node
 ///   5   1  flags: 0 voted, 1 forgotten,     72   8  vote: life
 ///          2 head of the file, 3 cleaned    80   8  commit hint
-///   6   2  zero                             88   8  durable index
+///   6   2  age of the last entry's term     88   8  durable index
 ///   8   4  partition                        96   8  durable end offset
 ///  12   4  number of pinned entries        104   8  durable log start offset
 ///  16   8  group: high                     112   8  horizon
@@ -54,6 +54,8 @@ public struct HardStateRecord: Sendable, Equatable {
     public var durable: DurableExtent
     /// The number of synced entries after ``durable``, which were not known to be committed.
     var pinnedCount: UInt32 = 0
+    /// The term of the entry at ``lastIndex``; zero if it is not known.
+    var lastTerm = Term.zero
     /// The part of the log that may lack tombstones.
     package var purge = PurgeExtent.none
     /// Whether the group was removed from this store, so that its earlier records are obsolete.
@@ -81,6 +83,18 @@ public struct HardStateRecord: Sendable, Equatable {
         pinnedCount == 0 ? .zero : LogIndex(durable.index.rawValue &+ UInt64(pinnedCount))
     }
 
+    /// The last entry that the record knows to be synced.
+    var lastIndex: LogIndex { max(pinnedIndex, durable.index) }
+
+    /// That entry, which tells the log from a copy with entries that a leader has replaced since.
+    package var lastEntry: EntryWitness { EntryWitness(index: lastIndex, term: lastTerm) }
+
+    /// The distance of ``lastTerm`` from the replica's term, plus one; 0 if it is unknown or too far.
+    private var termAge: UInt16 {
+        guard lastTerm > .zero, lastTerm <= state.term else { return 0 }
+        return UInt16(exactly: state.term.rawValue - lastTerm.rawValue + 1) ?? 0
+    }
+
     /// The first record of a file.
     static func head(expectsWAL: Bool) -> HardStateRecord {
         var head = HardStateRecord(
@@ -101,7 +115,7 @@ public struct HardStateRecord: Sendable, Equatable {
         bytes.appendBigEndian(Self.magicValue)
         bytes.appendBigEndian(expectsWAL ? Self.walVersionValue : Self.versionValue)
         bytes.appendBigEndian(flags)
-        bytes.appendBigEndian(UInt16(0))
+        bytes.appendBigEndian(termAge)
         bytes.appendBigEndian(group.partition)
         bytes.appendBigEndian(pinnedCount)
         bytes.appendBigEndian(group.high)
@@ -172,6 +186,8 @@ public struct HardStateRecord: Sendable, Equatable {
             isForgotten: flags & 2 != 0)
         isHead = flags & 4 != 0
         pinnedCount = unsafe raw.bigEndian(at: 12)
+        let age = UInt64(unsafe raw.bigEndian(at: 6, as: UInt16.self))
+        if age > 0, age <= state.term.rawValue { lastTerm = Term(state.term.rawValue - age + 1) }
         purge = unsafe PurgeExtent(
             horizon: Offset(raw.bigEndian(at: 112, as: Int64.self)), isCleaned: flags & 8 != 0)
         expectsWAL = unsafe raw[4] == Self.walVersionValue

@@ -108,6 +108,8 @@ extension ReplicaNode {
         record.purge = replica.log.purgeExtent
         let last = max(pin ?? replica.vouchedPin, record.durable.index)
         record.pinnedCount = UInt32(clamping: last.distance(from: record.durable.index))
+        // Nobody replaces the entries of a replica that is alone.
+        if !replica.isAlone { record.lastTerm = replica.log.knownTerm(at: last) ?? .zero }
         return record
     }
 }

@@ -88,6 +88,7 @@ extension Replica {
     ) {
         do throws(LogError) {
             if request.truncates {
+                try requireReplaceable(after: request.first.previous)
                 cache.truncate(from: request.first)
                 try log.truncate(after: request.first.previous)
             }
@@ -128,6 +129,12 @@ extension Replica {
         }
     }
 
+    /// Throws if a leader replaces entries that were shown: the lost ones have named the other members.
+    private func requireReplaceable(after index: LogIndex) throws(LogError) {
+        guard showsAll, index < log.commitIndex else { return }
+        throw .failed(FileError(.read, log.directory, code: 0, reason: .inputOutput))
+    }
+
     /// Returns the content of the entries to write.
     private func entries(
         of request: AppendRequest, carrying message: PeerMessage?
@@ -161,6 +168,7 @@ extension Replica {
         do throws(LogError) {
             unfinished = nil
             cache.removeAll()
+            try requireReplaceable(after: snapshot.lastIndex)
             guard offset >= log.highWatermark else {
                 throw .unusable(
                     path: log.directory,

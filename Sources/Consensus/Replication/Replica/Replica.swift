@@ -83,6 +83,8 @@ public final class Replica {
     var followUps: [Input] = []
     /// A snapshot that could not be installed because the disk was full; each tick retries.
     var unfinished: (snapshot: Snapshot, offset: Offset)?
+    /// Whether the damaged log has committed entries beyond the core's, since it seemed to be alone.
+    private(set) var showsAll = false
     /// Whether the core knows that the log or the journal has failed.
     var failureIsTold = false
     /// The extent of the log that the journal records as durable.
@@ -129,6 +131,7 @@ public final class Replica {
         log = try Log(
             directory: directory, group: logGroup, on: fileSystem, settings: settings.log, now: now,
             seed: seed, committedHint: known?.commit ?? .zero, vouched: known?.durable ?? .none)
+        try known?.lastEntry.check(log)
         try log.resumeCleaning(from: vouchedPurge)
         purgeGuard = PurgeGuard(hasRecords: log.nextOffset > log.startOffset)
         var start = try Self.start(of: log, settings, record)
@@ -214,6 +217,7 @@ public final class Replica {
     /// Makes all readable entries of a damaged single-replica log visible: no other copy exists.
     private func commitAllOfDamaged() {
         guard raft.configuration.members == [id] else { return }
+        showsAll = true
         if log.isReadOnly { log.showAll() } else { log.commit(upTo: log.lastIndex) }
     }
 

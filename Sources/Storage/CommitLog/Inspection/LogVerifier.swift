@@ -58,10 +58,12 @@ public enum LogVerifier {
     ///
     /// - Parameters:
     ///   - pinned: An uncommitted entry that is known to be durable.
+    ///   - witness: The last entry that is known to be durable.
     ///   - isMended: Whether the log has other replicas.
     package static func verify(
         directory: String, group: UInt64, on fileSystem: any FileSystem, vouched: DurableExtent,
-        purge: PurgeExtent = .none, pinned: LogIndex = .zero, isMended: Bool = false,
+        purge: PurgeExtent = .none, pinned: LogIndex = .zero,
+        witness: EntryWitness = EntryWitness(), isMended: Bool = false,
         progress: (_ read: UInt64, _ total: UInt64) -> Void = { _, _ in }
     ) throws(LogError) -> Report {
         var settings = LogSettings()
@@ -72,7 +74,13 @@ public enum LogVerifier {
         let verdict = try recovery.inspect()
         var report = Report(directory: directory)
         report.segmentCount = recovery.survey.stores.count
-        report.damages = recovery.report.damages
+        let start = recovery.checkpoint?.logStartOffset ?? vouched.start
+        // A start removes the stores below the log start, whatever they lack.
+        let kept = recovery.survey.firstStore(from: start).map { recovery.survey.stores[$0].header }
+        let removedEnd = min(start, kept?.baseOffset ?? .zero).rawValue
+        report.damages = recovery.report.damages.filter {
+            $0.offsets.isEmpty || $0.offsets.upperBound > removedEnd
+        }
         if report.damages.isEmpty, verdict.nextIndex <= pinned {
             let end = verdict.nextOffset.rawValue
             report.damages = [
@@ -83,7 +91,6 @@ public enum LogVerifier {
         }
         report.strayNames = recovery.report.strayNames
         report.checkpointIsLost = recovery.report.checkpointWasLost
-        let start = recovery.checkpoint?.logStartOffset ?? vouched.start
         let first = recovery.survey.stores.first?.header.baseOffset ?? .zero
         let low = max(start, first).rawValue
         report.offsets = low..<max(low, verdict.nextOffset.rawValue)
@@ -99,7 +106,7 @@ public enum LogVerifier {
         let total = report.byteCount
         var read: UInt64 = 0
         for store in stores {
-            try count(store, group, into: &report) { bytes in
+            try count(store, group, witness, into: &report) { bytes in
                 progress(read + bytes, total)
             }
             read += store.fileSize
@@ -133,7 +140,8 @@ public enum LogVerifier {
 
     /// Counts the frames of a store and checks the records of its batches.
     private static func count(
-        _ store: LogSurvey.Store, _ group: UInt64, into report: inout Report,
+        _ store: LogSurvey.Store, _ group: UInt64, _ witness: EntryWitness,
+        into report: inout Report,
         progress: (UInt64) -> Void
     ) throws(LogError) {
         let scanner = StoreScanner(
@@ -152,6 +160,9 @@ public enum LogVerifier {
                 if next == nil { return }
             case .frame(let frame):
                 let position = scanner.position - UInt64(frame.payloadLength)
+                if witness.isContradicted(by: frame) {
+                    report.damages.append(witness.damage(of: store.path))
+                }
                 if frame.kind == .batch {
                     report.batchCount += 1
                     try lookInside(frame, at: position, scanner, store, &report)

@@ -209,15 +209,16 @@ public struct SegmentRemoval: Sendable {
 }
 
 extension LogRecovery.Result {
-    /// The number of segments below the log start that lie before a missing one.
+    /// The number of segments below the log start that lie before a missing one, or end too early.
     ///
-    /// Their removal was interrupted. Their outdated sequence numbers would have the next batches of
+    /// Their removal was interrupted or undone. Their outdated sequence numbers would have the next batches of
     /// producers refused.
     func countBelowHoles(in segments: [Segment], logStart: Offset, _ settings: LogSettings) -> Int {
         guard settings.commitRule == .byCaller, isUsable else { return 0 }
         return segments.indices.dropFirst().last { number in
-            let (header, next) = (segments[number - 1].header, segments[number].header)
-            return next.baseOffset <= logStart && header.end(before: next) == nil
+            let (segment, next) = (segments[number - 1], segments[number].header)
+            return next.baseOffset <= logStart
+                && segment.size < segment.header.end(before: next)?.size ?? .max
         } ?? 0
     }
 }

@@ -54,6 +54,21 @@ struct LostMembersTests {
         #expect(host.repairs.condemned == [replica.group])
     }
 
+    @Test(
+        "is rebuilt if a leader's first message replaces these entries", arguments: [false, true])
+    func replacing(bySnapshot: Bool) {
+        let entries = [EntryInfo](
+            repeating: EntryInfo(term: Term(9), size: 0, kind: .noOp), count: 5)
+        let append = Append(
+            previousIndex: replica.raft.commit, previousTerm: replica.log.lastTerm,
+            entries: entries,
+            commit: .zero)
+        let snapshot = Snapshot(
+            lastIndex: LogIndex(4), lastTerm: Term(9), configuration: replica.raft.configuration)
+        receive(bySnapshot ? .snapshot(snapshot) : .append(append))
+        #expect(replica.raft.hasFailed && host.repairs.condemned == [replica.group])
+    }
+
     @Test("wakes its leader when it stops, who would count it as in sync while the group is quiet")
     func stopping() {
         receive(.heartbeat(Heartbeat(commit: .zero, round: 1)))

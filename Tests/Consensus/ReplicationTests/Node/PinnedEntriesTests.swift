@@ -57,6 +57,41 @@ struct PinnedEntriesTests {
         #expect(harness.replica(follower)?.raft.hasLostEntries == false)
     }
 
+    @Test("tell an older copy of the store whose replaced entry ends at the same offset")
+    func olderStore() throws {
+        // Two batches of one record are replaced by a no-op and a batch of two.
+        harness.cut = [harness.ids[leader].node]
+        harness.append("replaced", at: leader)
+        harness.append("replaced", at: leader)
+        harness.settle()
+        let file = try harness.disks[leader].open(store, .read)
+        let older = try file.bytes(at: 0, count: Int(file.size()))
+        harness.run(ticks: 100)
+        let successor = try #require(harness.leader)
+        harness.cut = []
+        var batch = BatchBuilder()
+        for _ in 0..<2 { batch.append(key: nil, value: [1], timestamp: Timestamp(milliseconds: 1)) }
+        let (bytes, leading) = (batch.finish(), try #require(harness.replica(successor)))
+        harness.turn(successor) { _ = try? $0.append([bytes], bytes: bytes.count, to: leading) }
+        harness.run(ticks: 40)
+        try #require(try harness.values(leader).count == 2)
+        vouch(at: leader)
+        let record = try #require(harness.nodes[leader]?.journalRecord(of: harness.group))
+        harness.crash(leader)
+
+        let disk = harness.disks[leader]
+        disk.truncate(store, to: 0)
+        try disk.open(store, .readWrite).write(older, at: 0)
+        disk.erase("/store/log/checkpoint")
+        let report = try LogVerifier.verify(
+            directory: "/store/log", group: 99, on: disk, vouched: record.durable,
+            witness: record.lastEntry)
+        #expect(report.damages.map(\.path) == [store])
+        #expect(throws: LogError.damaged(try #require(report.damages.first))) {
+            try harness.start(leader)
+        }
+    }
+
     @Test("are replaced by a later leader only after they have left the journal")
     func replacing() throws {
         harness.cut = [harness.ids[leader].node]

@@ -101,8 +101,10 @@ struct ProducerSnapshotTests {
         #expect(harness.appendProduced(batch(sequence: 7)) == [.gap(expected: 6, received: 7)])
     }
 
-    @Test("are not taken from a store that lies below the log start and before a missing one")
-    func belowHole() throws {
+    @Test(
+        "are not taken from a store that lies below the log start and before a missing or short one",
+        arguments: [false, true])
+    func belowHole(isShort: Bool) throws {
         let harness = try ReplicaHarness()
         try harness.lead(1, 0..<0)
         for sequence: Int32 in 0..<3 {
@@ -114,9 +116,15 @@ struct ProducerSnapshotTests {
         try harness.log.sync()
         let vouched = DurableExtent(start: Offset(2), index: harness.log.lastIndex, end: Offset(3))
         harness.disk.crashKeepingCache()
-        for lost in [LogHarness.store(1), path, LogHarness.directory + "/checkpoint"] {
-            harness.disk.erase(lost)
+        for lost in [path, LogHarness.directory + "/checkpoint"] { harness.disk.erase(lost) }
+        if isShort {
+            harness.disk.truncate(LogHarness.store(1), to: StoreHeader.size)
+        } else {
+            harness.disk.erase(LogHarness.store(1))
         }
+        let report = try LogVerifier.verify(
+            directory: LogHarness.directory, on: harness.disk, vouched: vouched)
+        #expect(report.damages.isEmpty)
         let log = try ReplicaHarness(
             disk: harness.disk, committedHint: vouched.index, vouched: vouched
         ).log
