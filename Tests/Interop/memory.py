@@ -15,7 +15,7 @@ from server import Server, eventually
 MIB = 1 << 20
 LIMIT = 256 * MIB
 BUFFERS = ("memory.responses", "memory.forwarding", "memory.grpc_requests", "kafka.limits.total")
-# The soak runs the loads at ten times their size.
+# The soak runs the loads at ten times their size, and in cgroups.
 SCALE = int(os.environ.get("MEMORY_SCALE", "1"))
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
@@ -42,13 +42,33 @@ def wait_until_released(servers):
                 server, "cordwood_memory_used_bytes", budget) == [0], 120, f"that {budget} is free")
 
 
+def make_cgroup(name):
+    """A cgroup below this process's own, whose limit the kernel enforces; `None` where the machine
+    allows none."""
+    own = pathlib.Path("/proc/self/cgroup").read_text()
+    if match := re.search(r"^\d+:memory:(.*)$", own, re.MULTILINE):
+        parent, file = f"/sys/fs/cgroup/memory{match[1]}", "memory.limit_in_bytes"
+    else:
+        parent, file = f"/sys/fs/cgroup{own.partition('0::')[2].strip()}", "memory.max"
+    cgroup = pathlib.Path(parent, f"cordwood-{os.getpid()}-{name}")
+    with contextlib.suppress(OSError):
+        cgroup.mkdir()
+        try:
+            (cgroup / file).write_text(str(LIMIT))
+            return cgroup
+        except OSError:
+            cgroup.rmdir()
+    return None
+
+
 @contextlib.contextmanager
 def limited(binary, directory, count, **settings):
     """Yields started servers, and fails if any of them exceeds its memory limit meanwhile."""
     cluster = Cluster(binary, directory, count) if count > 1 else None
     servers = list(cluster.servers.values()) if cluster else [Server(binary, directory)]
-    for server in servers:
-        server.settings |= {"memory.limit": LIMIT, **settings}
+    for number, server in enumerate(servers):
+        server.cgroup = make_cgroup(number) if SCALE > 1 else None
+        server.settings |= {"memory.limit": "auto" if server.cgroup else LIMIT, **settings}
     peaks, done = [0] * count, threading.Event()
 
     def watch():
@@ -60,6 +80,7 @@ def limited(binary, directory, count, **settings):
     try:
         (cluster or servers[0]).start()
         watcher.start()
+        assert metric(servers[0], "cordwood_memory_limit_bytes") == [LIMIT]
         yield servers
         assert all(server.is_running() for server in servers)
         assert max(peaks) < LIMIT
@@ -70,3 +91,5 @@ def limited(binary, directory, count, **settings):
         print("peak memory in MiB:", [peak // MIB for peak in peaks])
         for server in servers:
             server.kill()
+            if server.cgroup:
+                server.cgroup.rmdir()

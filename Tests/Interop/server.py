@@ -24,6 +24,7 @@ class Server:
         self.data = self.directory / "data"
         self.settings = settings or {}
         self.descriptors = descriptors
+        self.cgroup = None
         self.process = None
         self.address = None
         self.kafka = None
@@ -73,7 +74,9 @@ class Server:
         """Programs that become the server: it dies with the tests, however they end, and has the
         descriptors it is allowed. (Python cannot see to it: a fork harms gRPC's threads.)"""
         limits = ["prlimit", f"--nofile={self.descriptors}"] if self.descriptors else []
-        return ["setpriv", "--pdeathsig", "KILL", *limits]
+        enter = 'echo $$ > "$0/cgroup.procs" && exec "$@"'
+        cgroup = ["sh", "-c", enter, self.cgroup] if self.cgroup else []
+        return ["setpriv", "--pdeathsig", "KILL", *cgroup, *limits]
 
     def log(self):
         return self.log_path.read_text(errors="replace")

@@ -10,7 +10,7 @@ from kafka.protocol.consumer import OffsetCommitRequest
 from kafka.protocol.producer import InitProducerIdRequest, ProduceRequest
 
 from clients import Client
-from kafka_wire import NONE, Wire, api_versions, batch, by_producer
+from kafka_wire import NONE, Wire, api_versions, batch, by_producer, fetch, fetched
 from memory import SCALE, limited, metric
 from server import eventually
 
@@ -100,6 +100,22 @@ def test_an_idle_transactional_id_makes_room_for_a_new_one(make_server):
         for number in range(6):
             eventually(lambda number=number: initialize(wire, f"job-{number}").error_code == NONE)
     eventually(lambda: metric(server, "cordwood_transactional_ids") == [3])
+
+
+def test_consumers_go_without_a_fetch_session_while_the_sessions_are_full(make_server):
+    server = make_server({"memory.fetch_sessions": "1MiB"})
+    client = Client(server.channel())
+    client.create("orders", PARTITIONS)
+    client.produce("orders", [b"x"])
+    request = fetch("orders", session_epoch=0)
+    request.topics[0].partitions = [
+        fetch("orders", partition=index).topics[0].partitions[0] for index in range(PARTITIONS)]
+    with contextlib.ExitStack() as clients:
+        answers = [clients.enter_context(Wire(server)).ask(request) for _ in range(40)]
+        assert [answer.session_id != 0 for answer in answers] == [True] * 32 + [False] * 8
+        assert all(fetched(answer).records for answer in answers)
+        assert "memory.fetch_sessions" in warnings(server)
+    eventually(lambda: metric(server, "cordwood_memory_used_bytes", "fetch_sessions") == [0])
 
 
 def test_every_group_has_its_total_lag_beyond_the_rows_of_partitions(binary, tmp_path):

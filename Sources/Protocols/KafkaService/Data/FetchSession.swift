@@ -29,6 +29,8 @@ final class FetchSession {
 
     /// The limit for partitions in a session.
     static let entriesMax = 10_000
+    /// The memory of a row with its entry and its place, in bytes.
+    private static let rowSize = 512
 
     let id: Int32
     /// The epoch that the next request must carry.
@@ -43,6 +45,7 @@ final class FetchSession {
     private var places: [FetchRow.Key: Int] = [:]
     private var freePlaces: [Int] = []
     private var turnCount: Int
+    private var counted: (budget: MemoryBudget, rowCount: Int)?
     /// The scope in which the rights of the rows were checked; `nil` if they must be checked again.
     private var scope: RequestScope?
     private var nearby: NearbyReplicas?
@@ -62,7 +65,18 @@ final class FetchSession {
         due.removeAll { entries[$0].isForgotten }
     }
 
-    deinit { changes.close() }
+    deinit {
+        changes.close()
+        counted?.budget.giveBack((counted?.rowCount ?? 0) * Self.rowSize)
+    }
+
+    /// Counts the rows that were added since the last call; returns `false` if they do not fit.
+    func count(in budget: MemoryBudget) -> Bool {
+        let added = rows.count - (counted?.rowCount ?? 0)
+        guard added == 0 || budget.takeIfFree(added * Self.rowSize) else { return false }
+        counted = (budget, rows.count)
+        return true
+    }
 
     var isEmpty: Bool { rows.count == freePlaces.count }
 

@@ -42,13 +42,15 @@ extension KafkaConnection {
     ///
     /// - Returns: The error if the request cannot be served.
     private func updateSession(_ request: FetchRequest) -> KafkaErrorCode? {
+        let budget = handlers.broker.memory.fetchSessions
         if request.sessionEpoch <= 0 {
             // Epoch 0 requests a new session, -1 none; both end the current session.
             session = nil
             guard request.sessionEpoch == 0 else { return nil }
             let items = Self.items(of: request)
             guard !items.isEmpty, items.count <= FetchSession.entriesMax else { return nil }
-            session = FetchSession(id: Int32.random(in: 1...Int32.max), items: items)
+            let new = FetchSession(id: Int32.random(in: 1...Int32.max), items: items)
+            if new.count(in: budget) { session = new }
             return nil
         }
         guard let session, session.id == request.sessionId else { return .fetchSessionIdNotFound }
@@ -58,7 +60,9 @@ extension KafkaConnection {
                 FetchRow.Key(topic: topic.topic, topicID: topic.topicId, partition: $0)
             }
         }
-        guard session.change(Self.items(of: request), forgetting: forgotten) else {
+        guard session.change(Self.items(of: request), forgetting: forgotten),
+            session.count(in: budget)
+        else {
             self.session = nil
             return .fetchSessionIdNotFound
         }

@@ -19,18 +19,18 @@ struct RecordRoutes: Sendable {
     private static let pause = Duration.seconds(15)
 
     let services: ServiceCalls
-    let responses: MemoryBudget
+    let memory: ServerMemory
 
-    /// A message of a tail, which counts in the budget of responses until its text is written.
+    /// A message, which counts in ``ServerMemory/httpBudgets`` until its text is written.
     private struct Event {
         var message: Cordwood_V1_ConsumeResponse
-        var memory: Reservation
+        var reservations: [Reservation]
 
-        init(_ message: Cordwood_V1_ConsumeResponse, in budget: MemoryBudget) {
+        init(_ message: Cordwood_V1_ConsumeResponse, in memory: ServerMemory) {
             self.message = message
             // The text has the records in base64.
             let size = message.records.reduce(0) { $0 + $1.sizeEstimate }
-            memory = Reservation(counting: 3 * size, in: budget)
+            reservations = memory.httpBudgets.map { Reservation(counting: 3 * size, in: $0) }
         }
     }
 
@@ -57,6 +57,8 @@ struct RecordRoutes: Sendable {
             position.earliest = .init()
         }
         let found = Mutex(Cordwood_V1_ConsumeResponse())
+        let held = Mutex<[Reservation]>([])
+        defer { held.withLock { $0 = [] } }
         try await services.read(
             Route.consume,
             Cordwood_V1_ConsumeRequest.with {
@@ -64,15 +66,17 @@ struct RecordRoutes: Sendable {
             },
             for: context.caller
         ) { (message: Cordwood_V1_ConsumeResponse) in
-            found.withLock { found in
+            held.withLock { $0 += Event(message, in: memory).reservations }
+            return found.withLock { found in
                 let records = found.records + message.records
                 found = message
                 found.records = Array(records.prefix(limit))
                 if records.count > limit, let last = found.records.last {
                     found.nextOffset = last.offset + 1
                 }
-                return records.count < limit
-                    && records.reduce(0) { $0 + $1.sizeEstimate } < responses.limit / 8
+                // A page that waited for memory would block others with what it holds.
+                return records.count < limit && memory.httpBudgets.allSatisfy { $0.room > 0 }
+                    && records.reduce(0) { $0 + $1.sizeEstimate } < memory.responses.limit / 8
             }
         }
         var page = found.withLock { $0 }
@@ -153,7 +157,7 @@ struct RecordRoutes: Sendable {
                             try await services.read(
                                 Route.consume, Self.request(topic, offsets, isolation), for: caller
                             ) { message in
-                                await events.send(Event(message, in: responses))
+                                await events.send(Event(message, in: memory))
                                 return true
                             }
                             events.finish()

@@ -32,7 +32,7 @@ final class AdminConnections: Sendable {
         let (table, memory) = broker.withLock { $0 }
         let hasRoom = limits.hasRoom(for: ConnectionLimits.Peer(channel.remoteAddress))
         try channel.pipeline.syncOperations.addHandlers(
-            memory.stallWatch(logger), UnsentCount(in: memory.responses),
+            memory.stallWatch(logger), UnsentCount(in: memory.httpBudgets),
             HandshakeFailureLog(remote: channel.remoteAddress, clients: table, logger: logger),
             ConnectionCount(connections: hasRoom ? limits : reserve, clients: table, logger: logger)
         )

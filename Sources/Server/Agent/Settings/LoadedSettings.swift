@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import BrokerRuntime
+internal import HostCore
+internal import TransactionCore
 
 /// Settings with the source of each value.
 public struct LoadedSettings: Sendable, Equatable {
@@ -45,9 +47,10 @@ public struct LoadedSettings: Sendable, Equatable {
                 settings[keyPath: share.path] = share.size(of: limit)
             }
         }
-        if !set.contains("kafka.limits.request") {
-            let record = settings.limits.recordBytes + (1 << 20)
-            settings.kafka.requestBytes = max(settings.kafka.requestBytes, record)
+        if set.contains("kafka.transactions.ids"), !set.contains("memory.transactions") {
+            let coordinators = settings.listen.peersAddress == nil ? 1 : GroupsTopic.partitionCount
+            let size = coordinators * settings.kafka.transactionalIDs * TransactionSettings.idSize
+            settings.memory.transactionBytes = max(settings.memory.transactionBytes, size)
         }
         // Earlier releases counted the responses of Kafka clients in that setting.
         if set.contains("kafka.limits.total"), !set.contains("memory.responses") {
@@ -65,7 +68,7 @@ public struct LoadedSettings: Sendable, Equatable {
 
     /// The warning if the budgets leave less than an eighth of `memory.limit` to the rest of the process.
     var memoryWarning: String? {
-        let shares = SettingsTable.definitions.compactMap(\.share).filter(\.isBudget)
+        let shares = SettingsTable.definitions.compactMap(\.share)
         let (sum, limit) = (
             shares.reduce(0) { $0 + settings[keyPath: $1.path] }, settings.memory.limit
         )

@@ -5,8 +5,6 @@ struct MemoryShare: Sendable {
     let path: SettingPath<Int>
     let divisor: Int
     let sizeMax: Int?
-    /// Whether the size is a budget of the whole server, and not a limit within one.
-    let isBudget: Bool
 
     /// The size for a limit, in whole MiB.
     func size(of limit: Int) -> Int {

@@ -179,9 +179,9 @@ extension SettingDefinition {
     /// A key that takes a size in bytes, or `auto` for a part of `memory.limit`.
     static func share(
         _ key: String, _ path: SettingPath<Int>, in range: ClosedRange<Int>, oneIn divisor: Int,
-        atMost sizeMax: Int? = nil, isBudget: Bool = true, about: String
+        atMost sizeMax: Int? = nil, about: String
     ) -> Self {
-        let share = MemoryShare(path: path, divisor: divisor, sizeMax: sizeMax, isBudget: isBudget)
+        let share = MemoryShare(path: path, divisor: divisor, sizeMax: sizeMax)
         var definition = Self(
             key, path, range: "size, \(text(range, SettingText.text(bytes:))), or auto",
             about: "\(about) \(share.description)", render: SettingText.text(bytes:),

@@ -32,9 +32,8 @@ extension SettingsTable {
                 the client disables this.
                 """
         ).shared.reloaded,
-        .share(
-            "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30), oneIn: 8,
-            atMost: 100 << 20, isBudget: false,
+        .size(
+            "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30),
             about: "Maximum request size. A connection that declares a larger request is closed."
         ).reloaded,
         .size(
@@ -44,9 +43,8 @@ extension SettingsTable {
                 that exceeds it is still returned in full.
                 """
         ).reloaded,
-        .share(
+        .size(
             "kafka.limits.connection", \.kafka.connectionBytes, in: (64 << 10)...(1 << 30),
-            oneIn: 64, atMost: 16 << 20, isBudget: false,
             about: """
                 Maximum size of in-flight requests per connection. Above it, the server stops \
                 reading from the connection until some requests complete.

@@ -31,14 +31,22 @@ extension SettingsTable {
         .share(
             "memory.forwarding", \.memory.forwardingBytes, in: budgetSizes, oneIn: 16,
             atMost: 256 << 20,
-            about:
-                "Memory for records that gRPC consumers get from another server through this one."),
+            about: """
+                Memory for records that gRPC consumers get from another server through this one. \
+                HTTP responses count here too.
+                """),
         .share(
             "memory.grpc_requests", \.memory.grpcRequestBytes, in: budgetSizes, oneIn: 16,
             atMost: 256 << 20,
             about:
                 "Memory for in-flight gRPC requests. Above it, large requests wait before they are read."
         ),
+        .share(
+            "memory.fetch_sessions", \.memory.fetchSessionBytes, in: budgetSizes, oneIn: 32,
+            about: """
+                Memory for the fetch sessions of Kafka consumers, at 512 bytes per partition. \
+                Consumers that get no session name all their partitions in each request.
+                """),
         .share(
             "memory.replication", \.memory.replicationBytes, in: (8 << 20)...(512 << 20), oneIn: 8,
             atMost: 512 << 20,
@@ -61,7 +69,7 @@ extension SettingsTable {
             "memory.transactions", \.memory.transactionBytes, in: budgetSizes, oneIn: 32,
             about: """
                 Memory for transactional ids, at 1 KiB each, divided like memory.groups. It lowers \
-                kafka.transactions.ids if that does not fit.
+                kafka.transactions.ids if that does not fit, unless only that one is set.
                 """),
     ]
 }

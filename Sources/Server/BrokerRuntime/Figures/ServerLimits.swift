@@ -61,6 +61,7 @@ package final class ServerLimits: Sendable {
             ("kafka.limits.total", memory.kafkaRequests),
             ("memory.grpc_requests", memory.grpcRequests), ("memory.responses", memory.responses),
             ("memory.forwarding", memory.forwarded),
+            ("memory.fetch_sessions", memory.fetchSessions),
         ].compactMap { setting, budget in
             budget.map {
                 Budget(
@@ -101,6 +102,9 @@ package final class ServerLimits: Sendable {
             LimitUsage(
                 ids, used: loads.map { $0.idCount - $0.evictableCount }.max() ?? 0, of: idsMax,
                 remedy: "Reuse transactional ids, or raise \(ids)."),
+            LimitUsage(
+                "memory.fetch_sessions", used: memory.fetchSessions.used,
+                of: memory.fetchSessions.limit, remedy: "Raise memory.fetch_sessions."),
         ]
         return tables + (connections.withLock { $0 }.map { [$0()] } ?? [])
     }

@@ -48,6 +48,15 @@ package final class MemoryBudget: Sendable {
     /// Counts bytes that are in memory already, also beyond the limit.
     package func take(_ bytes: Int) { state.withLock { add(bytes, as: Self.large, to: &$0) } }
 
+    /// Takes bytes if they fit into the limit; for a budget in which nobody waits.
+    package func takeIfFree(_ bytes: Int) -> Bool {
+        state.withLock { state in
+            guard state.used + bytes <= limit else { return false }
+            state.used += bytes
+            return true
+        }
+    }
+
     /// Takes bytes if that needs no waiting.
     ///
     /// - Parameters:

@@ -9,6 +9,7 @@ package struct MemorySettings: Sendable, Equatable {
     package var responseBytes = 1 << 30
     package var forwardingBytes = 256 << 20
     package var grpcRequestBytes = 256 << 20
+    package var fetchSessionBytes = 1 << 30
     package var replicationBytes = 512 << 20
     package var producerBytes = 1 << 30
     package var groupBytes = 1 << 30

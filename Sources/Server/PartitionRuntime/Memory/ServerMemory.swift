@@ -12,6 +12,7 @@ package final class ServerMemory: Sendable {
     /// In one budget with the responses, two servers that forward to each other would deadlock.
     package let forwarded: MemoryBudget
     package let grpcRequests: MemoryBudget
+    package let fetchSessions: MemoryBudget
     private let kafka = Mutex<MemoryBudget?>(nil)
 
     package init(_ settings: MemorySettings = MemorySettings()) {
@@ -19,7 +20,11 @@ package final class ServerMemory: Sendable {
         responses = MemoryBudget(limit: settings.responseBytes)
         forwarded = MemoryBudget(limit: settings.forwardingBytes)
         grpcRequests = MemoryBudget(limit: settings.grpcRequestBytes)
+        fetchSessions = MemoryBudget(limit: settings.fetchSessionBytes)
     }
+
+    /// The budgets in which the text of HTTP responses counts: its records may have waited in either.
+    package var httpBudgets: [MemoryBudget] { [responses, forwarded] }
 
     /// Whether anybody waits in one of the budgets.
     package var hasWaiters: Bool {

@@ -36,7 +36,14 @@ struct MemoryLimitTests {
         #expect(loader.warnings().isEmpty)
         #expect(settings.memory.groupBytes >> 20 == (settings.memory.limit / 10) >> 20)
         #expect(settings.kafka.totalBytes == min(settings.memory.limit / 8, 512 << 20))
-        #expect(settings.kafka.requestBytes > settings.limits.recordBytes)
+        #expect(settings.kafka.requestBytes == Settings().kafka.requestBytes)
+    }
+
+    @Test("has room for a number of transactional ids that is set")
+    func transactionalIDs() throws {
+        let flags = ["memory.limit": "256MiB", "kafka.transactions.ids": "65536"]
+        let settings = try SettingsLoader(flags: flags).load().settings
+        #expect(settings.memory.transactionBytes >= 64 << 20)
     }
 
     @Test("leaves a budget that is set, and warns if the sum does not fit")
