@@ -116,6 +116,9 @@ package final class ReplicaRepairs {
             // The lost entries have named the other voters.
             guard hasPeers, report.role == .follower else { return }
             condemn(replica.group, because: lossDescription(of: replica))
+        case .failed(.unusable(let path, let reason)) where replica.raft.lacksPinnedEntries:
+            // Its store is known to be damaged, and may be an older copy with replaced entries.
+            condemn(replica.group, because: "\(path) \(reason)")
         case .failed(.unusable(let path, let reason)):
             guard hasPeers, cases[replica.group]?.flaw == nil else { return }
             cases[replica.group] = Case(flaw: "\(path) \(reason)", isContradicted: true)

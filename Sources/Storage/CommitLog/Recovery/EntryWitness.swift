@@ -5,7 +5,7 @@ package import Records
 /// An entry that the owner of a log has recorded as synced, with its term.
 ///
 /// A leader replaces entries in place, so an older copy of a store may have others, all with valid
-/// checksums. Those have lower terms. A higher one proves nothing: a skip has that of its last entry.
+/// checksums. A lower term shows them. A higher one proves nothing: a skip has that of its last entry.
 package struct EntryWitness: Sendable, Equatable {
     var index: LogIndex
     var term: Term

@@ -211,8 +211,8 @@ public struct SegmentRemoval: Sendable {
 extension LogRecovery.Result {
     /// The number of segments below the log start that lie before a missing one, or end too early.
     ///
-    /// Their removal was interrupted or undone. Their outdated sequence numbers would have the next batches of
-    /// producers refused.
+    /// Their removal was interrupted or undone. Their outdated sequence numbers would have the next
+    /// batches of producers refused.
     func countBelowHoles(in segments: [Segment], logStart: Offset, _ settings: LogSettings) -> Int {
         guard settings.commitRule == .byCaller, isUsable else { return 0 }
         return segments.indices.dropFirst().last { number in
