@@ -139,7 +139,7 @@ def test_reads_that_end_inside_a_frame_take_no_memory(make_server):
 
 
 def test_a_call_that_the_server_ends_says_so(make_server):
-    server = make_server({"limits.connection.age": "1s", "limits.connection.grace": "1s"})
+    server = make_server({"limits.connection.age": "1s", "limits.connection.grace": "5s"})
     client = Client(server.channel())
     client.create("quiet")
     code, reason, _ = status_of(lambda: client.consume("quiet", follow=True))

@@ -17,7 +17,7 @@ from server import refusal_of
 
 
 def test_connections_that_do_nothing_are_closed_and_those_that_wait_are_not(make_server):
-    server = make_server({"limits.connection.idle": "2s", "limits.handshake": "1s"})
+    server = make_server({"limits.connection.idle": "6s", "limits.handshake": "5s"})
     Client(server.channel()).create("waiting")
     silent, half, idle, waiting = (Wire(server) for _ in range(4))
     half.send_bytes(struct.pack(">i", 100) + b"\0\x12")

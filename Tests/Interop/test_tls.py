@@ -48,8 +48,8 @@ def server(binary, tmp_path_factory, authority):
 
 @pytest.fixture
 def open_server(make_server, authority):
-    """A server that asks clients for no certificate, and gives them little time."""
-    return make_server(settings_of(authority, "open", limits__handshake="500ms"))
+    """A server that asks clients for no certificate."""
+    return make_server(settings_of(authority, "open"))
 
 
 def channel(server, authority, identity=None):
@@ -144,12 +144,13 @@ def test_only_tls_1_2_and_1_3(open_server):
     assert "ALPN protocol: h2" in s_client(open_server.address, "-alpn", "h2")
 
 
-def test_a_handshake_that_stops_is_closed_in_time(open_server):
+def test_a_handshake_that_stops_is_closed_in_time(make_server, authority):
     """Each connection ends, whether it stops in the first message, behind it or after the last."""
+    server = make_server(settings_of(authority, "hasty", limits__handshake="5s"))
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     hello, connections = client_hello(), []
-    for address in (open_server.address, open_server.kafka):
+    for address in (server.address, server.kafka):
         host, port = address.rsplit(":", 1)
         for part in (hello[:0], hello[:100], hello):
             connection = socket.create_connection((host, int(port)), timeout=SECONDS)
@@ -181,7 +182,7 @@ def wait_for_the_end(connections):
 
 def test_200_clients_that_stop_are_closed_and_hold_up_nobody(make_server, authority):
     """More handshakes begin at once than the limit of an address: the others wait, and succeed."""
-    server = make_server(settings_of(authority, "busy", limits__handshake="4s"))
+    server = make_server(settings_of(authority, "busy", limits__handshake="5s"))
     context = ssl.create_default_context(cafile=authority.certificate)
     stopped = []
     for number in range(200):

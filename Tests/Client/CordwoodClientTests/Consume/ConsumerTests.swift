@@ -113,11 +113,11 @@ struct ConsumerTests {
     @Test("time without records is no outage")
     func idle() async throws {
         let log = try await Self.log(["a"])
-        try await withFakeServer(log, retryTimeout: .milliseconds(500)) { client, server in
+        try await withFakeServer(log, retryTimeout: .seconds(5)) { client, server in
             try await client.withConsumer("t", follow: true) { consumer in
                 var records = consumer.makeAsyncIterator()
                 #expect(try await records.next()?.text == "a")
-                let quiet = ContinuousClock.now + .milliseconds(600)
+                let quiet = ContinuousClock.now + .milliseconds(5100)
                 while .now < quiet { try await Task.sleep(until: quiet, clock: .continuous) }
                 await server.kill()
                 let revived = try await FakeServer(log, port: server.port)

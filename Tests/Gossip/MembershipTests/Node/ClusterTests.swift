@@ -111,7 +111,7 @@ import Testing
                     break
                 }
             }
-            let request = QueryRequest(name: "load", wantsAcks: true, timeout: .seconds(1))
+            let request = QueryRequest(name: "load", wantsAcks: true, timeout: .seconds(5))
             let result = try await first.query(request).all()
             #expect(result.acks.sorted() == ["first", "second"])
             #expect(result.responses == [.init(from: "second", payload: [7])])

@@ -217,7 +217,8 @@ import Testing
         try await withNode(settings) { node in
             let silent = try await RawStream.open(node.boundEndpoint)
             let slow = try await RawStream.open(node.boundEndpoint)
-            try await slow.send(Array(ping().dropLast()))
+            // The timeout may have passed already.
+            try? await slow.send(Array(ping().dropLast()))
             #expect(try await silent.answer().isEmpty)
             #expect(try await slow.answer().isEmpty)
             #expect(try await node.dropped(.tooSlow) == 2)

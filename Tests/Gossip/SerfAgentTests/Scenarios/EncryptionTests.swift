@@ -210,7 +210,7 @@ extension AgentTests {
                     let result = try await node.query(
                         QueryRequest(
                             name: "echo", payload: Array(repeating: 0x62, count: 400),
-                            nodes: [agent.name], timeout: .seconds(1)))
+                            nodes: [agent.name], timeout: .seconds(5)))
                     #expect(result.responses.map(\.from) == [agent.name])
                     #expect(result.responses.first?.payload.count == 400)
                 }

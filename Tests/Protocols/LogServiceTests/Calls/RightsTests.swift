@@ -375,8 +375,8 @@ struct RightsTests {
     ) async throws -> Answer {
         let bytes: [UInt8] = try row.request.serializedBytes()
         var options = CallOptions.defaults
-        // Some streams wait for news.
-        options.timeout = .seconds(1)
+        // A permitted stream may wait for news; a refusal has to arrive.
+        options.timeout = caller == nil && row.refusal != .none ? .seconds(60) : .seconds(1)
         let metadata: Metadata = caller.map { [CallerTable.key: "\($0)"] } ?? [:]
         do {
             return try await client.bidirectionalStreaming(

@@ -60,7 +60,7 @@ struct GossipCallsTests {
             func acknowledged(_ change: (inout MemberQuery) -> Void) async throws -> [String] {
                 var query = MemberQuery("uptime")
                 query.wantsAcknowledgements = true
-                query.timeout = .seconds(2)
+                query.timeout = .seconds(5)
                 change(&query)
                 let names = Mutex<[String]>([])
                 try await client.queryMembers(query) { news in

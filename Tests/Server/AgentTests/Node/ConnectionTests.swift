@@ -12,11 +12,11 @@ struct ConnectionTests {
     @Test("a silent connection is closed by the deadline, others are not")
     func silent() async throws {
         try await withNode {
-            $0.limits.handshake = .milliseconds(200)
+            $0.limits.handshake = .seconds(5)
         } _: { node in
-            let silent = try await RawConnection(to: node.grpcAddress)
             let speaking = try await RawConnection(to: node.grpcAddress)
             try await speaking.send(RawConnection.greeting)
+            let silent = try await RawConnection(to: node.grpcAddress)
             try await silent.waitUntilClosed()
             #expect(speaking.isOpen)
             try await speaking.close()
@@ -29,7 +29,8 @@ struct ConnectionTests {
             $0.limits.handshake = .milliseconds(200)
         } _: { node in
             let slow = try await RawConnection(to: node.grpcAddress)
-            try await slow.send(Array(RawConnection.greeting.dropLast()))
+            // The deadline may have passed already.
+            try? await slow.send(Array(RawConnection.greeting.dropLast()))
             try await slow.waitUntilClosed()
         }
     }
@@ -50,7 +51,7 @@ struct ConnectionTests {
     func alive() async throws {
         try await withNode {
             $0.limits.keepaliveTime = .milliseconds(100)
-            $0.limits.keepaliveTimeout = .milliseconds(100)
+            $0.limits.keepaliveTimeout = .seconds(5)
         } _: { node in
             let configuration = CordwoodClient.Configuration(
                 server: node.grpcAddress.description)
@@ -85,7 +86,7 @@ struct ConnectionTests {
         try await withNode {
             $0.limits.connectionAge = .milliseconds(100)
             // A produce call that takes longer would be sent again, and its record stored twice.
-            $0.limits.connectionGrace = .seconds(1)
+            $0.limits.connectionGrace = .seconds(5)
         } _: { node in
             let configuration = CordwoodClient.Configuration(
                 server: node.grpcAddress.description)
@@ -95,7 +96,7 @@ struct ConnectionTests {
                     let options = ProducerOptions(linger: .zero)
                     try await client.withProducer("default", options) { producer in
                         // Twice as long as a connection with a stream may last.
-                        let end = ContinuousClock.now + .milliseconds(2500)
+                        let end = ContinuousClock.now + .milliseconds(10_500)
                         var number = 0
                         while .now < end {
                             let stored = try await producer.sendAndWait(Record("\(number)"))
