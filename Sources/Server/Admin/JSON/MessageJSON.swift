@@ -8,11 +8,7 @@ internal import SwiftProtobuf
 /// It is the JSON of protobuf with names as in the proto files, integers as numbers, and fields that are
 /// 0, empty or false, which protobuf's own JSON leaves out.
 enum MessageJSON {
-    /// A field's value in its encoded form.
-    private enum Value {
-        case integer(UInt64)
-        case bytes(ArraySlice<UInt8>)
-    }
+    private typealias Value = ProtobufFields.Value
 
     /// Returns a message as JSON.
     static func text(of message: some Message) throws -> [UInt8] {
@@ -105,51 +101,13 @@ enum MessageJSON {
 
     /// The values of a repeated field: numbers may be packed into one.
     private static func unpacked(_ value: Value, _ field: MessageSchema.Field) -> [Value] {
-        guard case .bytes(var bytes) = value, ![.string, .bytes, .message].contains(field.kind)
+        guard case .bytes(let bytes) = value, ![.string, .bytes, .message].contains(field.kind)
         else { return [value] }
-        var values: [Value] = []
-        while !bytes.isEmpty {
-            values.append(
-                .integer(field.kind == .double ? fixed(&bytes, size: 8) : varint(&bytes)))
-        }
-        return values
+        var packed = ProtobufFields(bytes)
+        return Array(AnyIterator { packed.take(field.kind == .double ? .fixed64 : .varint) })
     }
 
     private static func values(in bytes: ArraySlice<UInt8>) -> [Int: [Value]] {
-        var bytes = bytes
-        var values: [Int: [Value]] = [:]
-        while !bytes.isEmpty {
-            let tag = varint(&bytes)
-            let value: Value
-            switch tag & 7 {
-            case 0: value = .integer(varint(&bytes))
-            case 1: value = .integer(fixed(&bytes, size: 8))
-            case 2:
-                let size = Int(varint(&bytes))
-                value = .bytes(bytes.prefix(size))
-                bytes = bytes.dropFirst(size)
-            case 5: value = .integer(fixed(&bytes, size: 4))
-            default: preconditionFailure("the library encodes no groups")
-            }
-            values[Int(tag >> 3), default: []].append(value)
-        }
-        return values
-    }
-
-    private static func varint(_ bytes: inout ArraySlice<UInt8>) -> UInt64 {
-        var number: UInt64 = 0
-        var shift = 0
-        while let byte = bytes.popFirst() {
-            number |= UInt64(byte & 0x7f) << shift
-            guard byte & 0x80 != 0 else { break }
-            shift += 7
-        }
-        return number
-    }
-
-    private static func fixed(_ bytes: inout ArraySlice<UInt8>, size: Int) -> UInt64 {
-        let number = bytes.prefix(size).reversed().reduce(0) { $0 << 8 | UInt64($1) }
-        bytes = bytes.dropFirst(size)
-        return number
+        ProtobufFields(bytes).reduce(into: [:]) { $0[Int($1.number), default: []].append($1.value) }
     }
 }

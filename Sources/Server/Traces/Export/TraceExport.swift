@@ -46,8 +46,10 @@ public struct TraceExport: Sendable {
     ///
     /// 0 if the response has no such number, or cannot be read.
     public static func refusedCount(in response: [UInt8]) -> Int {
-        guard case .message(let partial)? = ProtobufField.find(1, in: response[...]),
-            case .number(let count)? = ProtobufField.find(1, in: partial)
+        guard let partial = ProtobufFields(response[...]).first(where: { $0.number == 1 }),
+            case .bytes(let bytes) = partial.value,
+            case .integer(let count)? = ProtobufFields(bytes).first(where: { $0.number == 1 })?
+                .value
         else { return 0 }
         return Int(clamping: count)
     }
@@ -120,39 +122,4 @@ extension UInt64 {
 
 extension TraceID {
     fileprivate var bytes: [UInt8] { high.bytes + low.bytes }
-}
-
-/// A field of a message, as far as a collector's response needs it.
-private enum ProtobufField {
-    case number(UInt64)
-    case message(ArraySlice<UInt8>)
-
-    /// Finds the first field with a number; `nil` if there is none, or if the message is invalid.
-    static func find(_ number: UInt64, in message: ArraySlice<UInt8>) -> ProtobufField? {
-        var rest = message
-        while !rest.isEmpty {
-            guard let key = takeNumber(from: &rest) else { return nil }
-            let field: ProtobufField
-            switch key & 7 {
-            case 0:
-                guard let value = takeNumber(from: &rest) else { return nil }
-                field = .number(value)
-            case 1, 2, 5:
-                let size = key & 7 == 2 ? takeNumber(from: &rest) : key & 7 == 1 ? 8 : 4
-                guard let size, size <= rest.count else { return nil }
-                field = .message(rest.prefix(Int(size)))
-                rest = rest.dropFirst(Int(size))
-            default: return nil
-            }
-            if key >> 3 == number { return field }
-        }
-        return nil
-    }
-
-    private static func takeNumber(from bytes: inout ArraySlice<UInt8>) -> UInt64? {
-        var position = 0
-        let number = bytes.withUnsafeBytes { Varint.read($0, at: &position) }
-        bytes = bytes.dropFirst(position)
-        return number
-    }
 }
