@@ -15,44 +15,17 @@ struct Cluster: ParsableCommand {
             A failing seed is shrunk by leaving faults out, and printed with its last 200 events.
             """)
 
-    @Option(help: "The one seed to run.")
-    var seed: UInt64?
-
-    @Option(help: "How many seeds to run, of each profile.")
-    var runs: UInt64 = 100
-
-    @Option(help: "The first seed of a hunt; drawn at random if not given.")
-    var first: UInt64?
+    @OptionGroup var seeds: SeedOptions
 
     @Option(help: "What nodes are made of: \(Self.profiles). Both if not given.")
     var profile: ClusterProfile?
 
-    @Option(help: "How many processes hunt at the same time.")
-    var jobs = 2
-
     @Option(help: "For how many simulated seconds there are faults.")
     var seconds: Int64 = 20
-
-    @Option(
-        help: "Numbers of faults to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
-    var leaveOut = FaultNumbers()
-
-    @Flag(help: "Print each event.")
-    var verbose = false
-
-    @Flag(help: "Report a failing seed as it is, without leaving faults out.")
-    var noShrink = false
-
-    @Option(help: .hidden)
-    var step: UInt64 = 1
-
-    @Flag(help: .hidden)
-    var worker = false
 
     private static let profiles = ClusterProfile.allCases.map(\.rawValue).joined(separator: ", ")
 
     func validate() throws {
-        try validateRuns()
         guard (1...3600).contains(seconds) else {
             throw ValidationError("--seconds must be 1 to 3600")
         }
@@ -76,7 +49,7 @@ extension Cluster: SeededCommand {
             var options = ClusterOptions()
             options.profile = profile
             options.duration = seconds * 1_000_000
-            options.leftOut = leaveOut.numbers
+            options.leftOut = seeds.leaveOut.numbers
             return options
         }
     }
@@ -90,9 +63,9 @@ extension Cluster: SeededCommand {
         let never =
             total.coreMarks.missing.map { "\($0)" } + total.marks.missing.map { "\($0)" }
         return [
-            "\(Int(runs) * options.count) runs, \(Double(total.time / 36_000_000) / 100) simulated "
+            "\(Int(seeds.runs) * options.count) runs, \(Double(total.time / 36_000_000) / 100) simulated "
                 + "hours, \(total.events) events, \(total.committed) entries committed, "
-                + "\(Int(seconds)) s, \(Int(Double(total.events) / seconds / Double(jobs))) events/s "
+                + "\(Int(seconds)) s, \(Int(Double(total.events) / seconds / Double(seeds.jobs))) events/s "
                 + "of each process, digest \(String(total.digest, radix: 16))",
             never.isEmpty ? "every mark was hit" : "never hit: \(never.joined(separator: " "))",
         ]

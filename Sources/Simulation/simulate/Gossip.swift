@@ -17,30 +17,10 @@ struct Gossip: ParsableCommand {
             A failing seed is shrunk by leaving acts out, and printed with its last 200 events.
             """)
 
-    @Option(help: "The one seed to run.")
-    var seed: UInt64?
-
-    @Option(help: "How many seeds to run.")
-    var runs: UInt64 = 100
-
-    @Option(help: "The first seed of a hunt; drawn at random if not given.")
-    var first: UInt64?
+    @OptionGroup var seeds: SeedOptions
 
     @Option(help: "How many nodes, 3 to 300; drawn by each seed, 3 to 10, if not given.")
     var nodes: Int?
-
-    @Option(help: "How many processes hunt at the same time.")
-    var jobs = 2
-
-    @Option(
-        help: "Numbers of acts to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
-    var leaveOut = FaultNumbers()
-
-    @Flag(help: "Print each event.")
-    var verbose = false
-
-    @Flag(help: "Report a failing seed as it is, without leaving acts out.")
-    var noShrink = false
 
     @Flag(help: "Measure clusters of 10, 30, 100 and 300 nodes, with 0, 5 and 25 % loss.")
     var figures = false
@@ -48,14 +28,7 @@ struct Gossip: ParsableCommand {
     @Option(help: "Measure with this loss only, in percent.")
     var loss: Int?
 
-    @Option(help: .hidden)
-    var step: UInt64 = 1
-
-    @Flag(help: .hidden)
-    var worker = false
-
     func validate() throws {
-        try validateRuns()
         guard nodes.map((3...300).contains) ?? true else {
             throw ValidationError("--nodes must be 3 to 300")
         }
@@ -83,7 +56,7 @@ struct Gossip: ParsableCommand {
         let figures: GossipFigures
         do throws(RunFailure) {
             figures = try GossipFigures.measure(
-                nodeCount: count, lossPercent: loss, seed: seed ?? 1)
+                nodeCount: count, lossPercent: loss, seed: seeds.seed ?? 1)
         } catch {
             print(error)
             throw ExitCode.failure
@@ -109,7 +82,7 @@ extension Gossip: SeededCommand {
     var options: [GossipOptions] {
         var options = GossipOptions()
         options.nodeCount = nodes
-        options.leftOut = leaveOut.numbers
+        options.leftOut = seeds.leaveOut.numbers
         return [options]
     }
 
@@ -122,9 +95,9 @@ extension Gossip: SeededCommand {
         let never = total.marks.missing.map { "\($0)" }
         return [
             never.isEmpty ? "every mark was hit" : "never hit: \(never)",
-            "\(runs) runs, \(Double(total.time / 36_000_000_000) / 100) simulated hours, "
+            "\(seeds.runs) runs, \(Double(total.time / 36_000_000_000) / 100) simulated hours, "
                 + "\(total.events) events, \(total.suspicions) suspicions, \(Int(seconds)) s, "
-                + "\(Int(Double(total.events) / seconds / Double(jobs))) events/s of each process, "
+                + "\(Int(Double(total.events) / seconds / Double(seeds.jobs))) events/s of each process, "
                 + "digest \(String(total.digest, radix: 16))",
         ]
     }

@@ -8,15 +8,7 @@ import SimulationCore
 protocol SeededCommand: ParsableCommand {
     associatedtype Simulator: SeededSimulator
 
-    var seed: UInt64? { get }
-    var runs: UInt64 { get }
-    var first: UInt64? { get }
-    var jobs: Int { get }
-    var verbose: Bool { get }
-    var noShrink: Bool { get }
-    /// The step from one seed of a worker to its next.
-    var step: UInt64 { get }
-    var worker: Bool { get }
+    var seeds: SeedOptions { get }
 
     /// The word for planned faults in messages.
     static var faults: String { get }
@@ -30,17 +22,11 @@ protocol SeededCommand: ParsableCommand {
 }
 
 extension SeededCommand {
-    func validateRuns() throws {
-        guard runs > 0 else { throw ValidationError("--runs must be 1 or more") }
-        guard (1...64).contains(jobs) else { throw ValidationError("--jobs must be 1 to 64") }
-        guard step > 0 else { throw ValidationError("--step must be 1 or more") }
-    }
-
     func runSeeds() throws {
-        if worker { return try work() }
-        guard let seed else { return try hunt() }
+        if seeds.worker { return try work() }
+        guard let seed = seeds.seed else { return try hunt() }
         for var options in options {
-            if verbose { options.report = { print($0) } }
+            if seeds.verbose { options.report = { print($0) } }
             let report = try run(seed, options)
             print(
                 "seed \(seed)\(Self.name(options.profileName)): \(report.events) events, "
@@ -63,13 +49,13 @@ extension SeededCommand {
     // MARK: Hunts
 
     private func hunt() throws {
-        let first = self.first ?? UInt64.random(in: 0..<(1 << 40))
+        let first = seeds.first ?? UInt64.random(in: 0..<(1 << 40))
         let hasProfiles = options.contains { $0.profileName != nil }
-        print("seeds from \(first) on: \(runs)" + (hasProfiles ? " of each profile" : ""))
+        print("seeds from \(first) on: \(seeds.runs)" + (hasProfiles ? " of each profile" : ""))
         let began = Date()
         let result = try Workers.run(
-            jobs: jobs, first: first, runs: runs,
-            arguments + ["--worker"] + (noShrink ? ["--no-shrink"] : []))
+            jobs: seeds.jobs, first: first, runs: seeds.runs,
+            arguments + ["--worker"] + (seeds.noShrink ? ["--no-shrink"] : []))
         if let failed = result.failed {
             tell(failed)
             throw ExitCode.failure
@@ -85,8 +71,8 @@ extension SeededCommand {
     /// Runs a worker's share of the seeds, and prints lines for the parent process.
     private func work() throws {
         var total = Simulator.Report()
-        for number in stride(from: UInt64(0), to: runs, by: UInt64.Stride(step)) {
-            let seed = (first ?? 1) + number
+        for number in stride(from: UInt64(0), to: seeds.runs, by: UInt64.Stride(seeds.step)) {
+            let seed = (seeds.first ?? 1) + number
             for options in options {
                 Workers.say("seed \(seed)" + (options.profileName.map { " \($0)" } ?? ""))
                 total.add(try run(seed, options))
@@ -117,14 +103,14 @@ extension SeededCommand {
     /// Reports a failing seed, the command that repeats it, and the last events before the failure.
     private func tell(_ failure: RunFailure, _ options: Simulator.Options) -> ExitCode {
         print(failure)
-        guard !noShrink else { return .failure }
+        guard !seeds.noShrink else { return .failure }
         let smallest = Simulator.shrink(failure, options)
         if smallest.leftOut.count > failure.leftOut.count {
             print(
                 "of \(failure.faultCount) \(Self.faults) "
                     + "\(failure.faultCount - smallest.leftOut.count) are enough: \(smallest)")
         }
-        if !verbose {
+        if !seeds.verbose {
             var options = options
             options.leftOut = smallest.leftOut
             options.reportFrom = smallest.event > 200 ? smallest.event - 200 : 0

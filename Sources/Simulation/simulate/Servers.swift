@@ -15,24 +15,10 @@ struct Servers: ParsableCommand {
             A failing seed is shrunk by leaving acts out, and printed with its last 200 events.
             """)
 
-    @Option(help: "The one seed to run.")
-    var seed: UInt64?
-
-    @Option(help: "How many seeds to run.")
-    var runs: UInt64 = 100
-
-    @Option(help: "The first seed of a hunt; drawn at random if not given.")
-    var first: UInt64?
+    @OptionGroup var seeds: SeedOptions
 
     @Option(help: "How many servers at the beginning, 1 to 6; drawn by each seed if not given.")
     var servers: Int?
-
-    @Option(help: "How many processes hunt at the same time.")
-    var jobs = 2
-
-    @Option(
-        help: "Numbers of acts to leave out, as in 0-3,7.", transform: FaultNumbers.init(text:))
-    var leaveOut = FaultNumbers()
 
     @Option(help: "The log shards of each server, 1 to 8; drawn at each start if left out.")
     var shards: Int?
@@ -54,20 +40,7 @@ struct Servers: ParsableCommand {
     @Flag(help: "Run a consumer group with members of both protocols.")
     var groups = false
 
-    @Flag(help: "Print each event.")
-    var verbose = false
-
-    @Flag(help: "Report a failing seed as it is, without leaving acts out.")
-    var noShrink = false
-
-    @Option(help: .hidden)
-    var step: UInt64 = 1
-
-    @Flag(help: .hidden)
-    var worker = false
-
     func validate() throws {
-        try validateRuns()
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
         }
@@ -107,7 +80,7 @@ extension Servers: SeededCommand {
         options.compacts = compact ? true : nil
         options.hasTransactions = transactions ? true : nil
         options.hasGroups = groups
-        options.leftOut = leaveOut.numbers
+        options.leftOut = seeds.leaveOut.numbers
         return [options]
     }
 
@@ -120,7 +93,7 @@ extension Servers: SeededCommand {
         let never = total.marks.missing.map { "\($0)" }
         return [
             never.isEmpty ? "every mark was hit" : "never hit: \(never)",
-            "\(runs) runs, \(total.events) events, simulated \(line(of: total)), \(Int(seconds)) s, "
+            "\(seeds.runs) runs, \(total.events) events, simulated \(line(of: total)), \(Int(seconds)) s, "
                 + "digest \(String(total.digest, radix: 16))",
         ]
     }

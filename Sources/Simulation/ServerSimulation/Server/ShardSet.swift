@@ -63,7 +63,6 @@ final class ShardSet {
     var failures: [String] { hosts.flatMap(\.repairs.failures).map(\.reason) }
 
     var isSynced: Bool { hosts.allSatisfy(\.node.isSynced) }
-    var hasWALRecords: Bool { commons?.wal?.hasRecords == true }
 
     /// Whether the journal knows the last entry of a replica to be durable.
     func isVouched(_ replica: Replica) -> Bool {
