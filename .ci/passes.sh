@@ -1,25 +1,37 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 #
-# The last pass of each stage of .ci/soak: a file with its time, commit and duration in seconds.
+# The last pass of each stage of .ci/soak: a line with its name, time, commit and duration in seconds.
+# The file is committed, so that passes from several machines and days add up.
 
-passes=.build/soak-passes
+passes=.ci/soak-passes.txt
 
-# The commit of the working tree; with a plus if it has other changes.
+# The last commit that changed anything but the passes; with a plus if there are other changes.
 present_commit() {
-    local commit
-    commit=$(git rev-parse --short=10 HEAD 2>/dev/null) || commit=unknown
-    [ -z "$(git status --porcelain 2>/dev/null)" ] || commit+=+
+    local commit others=(-- . ":!$passes")
+    commit=$(git log -1 --format=%h --abbrev=10 "${others[@]}" 2>/dev/null) || commit=unknown
+    [ -z "$(git status --porcelain "${others[@]}" 2>/dev/null)" ] || commit+=+
     echo "$commit"
 }
 
-# record_pass STAGE COMMIT SECONDS
-record_pass() { mkdir -p "$passes" && echo "${EPOCHREALTIME/[.,]/} $2 $3" >"$passes/$1"; }
+# replace_pass STAGE [LINE]: the lock allows several soaks at a time.
+replace_pass() {
+    local lines
+    # shellcheck disable=SC2094 # The descriptor only holds the lock.
+    {
+        flock 3
+        lines=$(grep -v "^$1 " "$passes")
+        printf '%s\n' "$lines" "${2:-}" | sed '/^$/d' | LC_ALL=C sort >"$passes"
+    } 3>>"$passes"
+}
 
-forget_pass() { rm -f "$passes/$1"; }
+# record_pass STAGE COMMIT SECONDS
+record_pass() { replace_pass "$1" "$1 $EPOCHSECONDS $2 $3"; }
+
+forget_pass() { replace_pass "$1"; }
 
 # A stage that has not passed is the oldest, and is expected to take 15 minutes.
-last_pass() { cat "$passes/$1" 2>/dev/null || echo "0 none 900"; }
+last_pass() { grep -s -Po "^$1 \K.*" "$passes" || echo "0 none 900"; }
 
 # oldest_passes SECONDS STAGE...: prints the stages that passed longest ago, as long as their durations
 # fit into a time; at least one.
@@ -36,10 +48,10 @@ print_passes() {
     for name in "$@"; do
         read -r time commit seconds < <(last_pass "$name")
         if [ "$commit" = none ]; then
-            printf '%-18s has not passed\n' "$name"
+            printf '%-21s has not passed\n' "$name"
             continue
         fi
-        printf '%-18s %-12s %(%F %R)T %6d s\n' "$name" "$commit" $((time / 1000000)) "$seconds"
+        printf '%-21s %-12s %(%F %R)T %6d s\n' "$name" "$commit" "$time" "$seconds"
         if [[ $commit == "$present" && $commit != *+ ]]; then count=$((count + 1)); fi
     done
     echo "$count of $# stages have passed on $present"

@@ -43,11 +43,13 @@ use_simulator() {
 }
 
 begin() {
+    local name
     [[ $SEED =~ ^(0|[1-9][0-9]{0,17})$ ]] ||
         usage_error "SEED must be a non-negative integer of at most 18 digits, not '$SEED'"
     export SEED
-    rm -rf "$logs"
     mkdir -p "$logs" || exit
+    # The logs of other stages stay: they may be running.
+    for name in $selected; do rm -f "$logs/$name".{log,result}; done
     echo "SEED=$SEED, logs in $logs"
 }
 
@@ -58,10 +60,10 @@ run_stage() {
     echo failed >"$logs/$name.result"
     if ("stage_${name//-/_}") >"$log" 2>&1 </dev/null; then
         echo passed >"$logs/$name.result"
-        printf 'ok    %-20s %5d s   %.100s\n' "$name" $((SECONDS - began)) "$(tail -n 1 "$log")"
+        printf 'ok    %-21s %5d s   %.100s\n' "$name" $((SECONDS - began)) "$(tail -n 1 "$log")"
         return 0
     fi
-    printf 'FAIL  %-20s %5d s\n' "$name" $((SECONDS - began))
+    printf 'FAIL  %-21s %5d s\n' "$name" $((SECONDS - began))
     tail -n "${LINES_SHOWN:-60}" "$log" | sed 's/^/      | /'
     printf '      repeat with: SEED=%s %s %s\n' "$SEED" "$program" "$name"
     return 1

@@ -27,7 +27,7 @@ TOOLS = ["bin/swift", "bin/promtool", ".venv/bin/python", ".venv/bin/buf", "Benc
 @pytest.fixture
 def ci(tmp_path):
     """Runs a script in a copy of .ci. Returns its exit status, its lines and the tools' calls."""
-    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci", ignore=shutil.ignore_patterns("*-passes.txt"))
     scripts = [f"scripts/{path.name}" for path in (ROOT / "scripts").iterdir()
                if path.is_file() and os.access(path, os.X_OK)]
     for name in TOOLS + scripts:
@@ -132,19 +132,22 @@ def soak_stages(lines):
     return [name for name in stages(lines) if name not in ("tools", "build", "optimized-build")]
 
 
-def test_the_soak_goes_on_with_the_stages_that_passed_longest_ago(ci, tmp_path):
-    passes = tmp_path / ".build/soak-passes"
-    passes.mkdir()
+def write_passes(ci, tmp_path, commit, **others):
+    """Records a pass of ten minutes for each stage, or the given line."""
     names = [line.split()[0] for line in ci("soak --status")[1][:-1]]
-    for name in names:
-        (passes / name).write_text("9000000 abc 600\n")
-    (passes / "repairs").write_text("1000000 abc 300\n")
-    (passes / "applications").write_text("2000000 abc 300\n")
-    (passes / "model").unlink()
+    lines = dict.fromkeys(names, f"9 {commit} 600") | others
+    passes = tmp_path / ".ci/soak-passes.txt"
+    passes.write_text("".join(f"{name} {line}\n" for name, line in lines.items() if line))
+    return passes
+
+
+def test_the_soak_goes_on_with_the_stages_that_passed_longest_ago(ci, tmp_path):
+    passes = write_passes(ci, tmp_path, "abc", repairs="1 abc 300", applications="2 abc 300",
+                          model=None)
     assert soak_stages(ci("soak --for 26")[1]) == ["model", "repairs", "applications"]
-    assert all(" abc " not in (passes / name).read_text() for name in ("model", "repairs"))
+    assert not re.search(r"^(model|repairs) \d+ abc ", passes.read_text(), re.MULTILINE)
     # A stage that takes longer than the whole time still runs.
-    (passes / "kubernetes").write_text("1000000 abc 600\n")
+    write_passes(ci, tmp_path, "abc", kubernetes="1 abc 600")
     assert soak_stages(ci("soak --for 1")[1]) == ["kubernetes"]
     assert ci("soak --for soon")[0] == 64
 
@@ -154,14 +157,25 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
         code, lines, _ = ci("soak --status")
         return code, [line.split()[0] for line in lines[:-1] if "has not" not in line], lines[-1]
 
-    git = tmp_path / "bin/git"
-    git.write_text('#!/bin/bash\n[ "$1" = status ] || echo first\n')
-    git.chmod(0o755)
-    ci("soak model repairs planted-bugs fuzz", PLANTED_BUGS="3", FUZZ_MINUTES="1")
-    assert status() == (1, ["repairs", "model"], "2 of 21 stages have passed on first")
+    def commit(message):
+        git = ["git", "-C", tmp_path, "-c", "user.name=test", "-c", "user.email=test@localhost"]
+        for arguments in (["init"], ["add", "."], ["commit", "-m", message]):
+            subprocess.run(git + arguments, check=True, capture_output=True)
+        return subprocess.check_output(git + ["rev-parse", "--short=10", "HEAD"], text=True).strip()
+
+    (tmp_path / ".gitignore").write_text("calls\n.build\n")
+    first = commit("first")
+    ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
+    commit("the passes")
+    assert status() == (1, ["repairs", "model"], f"2 of 25 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
-    git.write_text('#!/bin/bash\n[ "$1" = status ] || echo second\n')
-    assert status() == (1, ["repairs"], "0 of 21 stages have passed on second")
-    for line in ci("soak --status")[1][:-1]:
-        (tmp_path / ".build/soak-passes" / line.split()[0]).write_text("1000000 second 1\n")
+    (tmp_path / "change").touch()
+    assert status() == (1, ["repairs"], f"0 of 25 stages have passed on {first}+")
+    write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
+
+
+def test_a_soak_keeps_the_logs_of_other_stages(ci, tmp_path):
+    ci("soak model", FAIL="^check-model")
+    assert ci("soak repairs")[0] == 0
+    assert (tmp_path / ".build/ci-logs/soak/model.log").exists()
