@@ -18,6 +18,8 @@ public struct ServersOptions: RunOptions {
     public var hasTransactions: Bool?
     /// Whether the members of a consumer group run.
     public var hasGroups = false
+    /// Whether syncs of stores often lack room, so that logs are reopened.
+    package var hasShortages = false
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?

@@ -40,6 +40,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Run a consumer group with members of both protocols.")
     var groups = false
 
+    @Flag(help: "Often fail a store's sync for lack of room, so that its log is reopened.")
+    var shortages = false
+
     func validate() throws {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
@@ -67,6 +70,7 @@ extension Servers: SeededCommand {
         let flags = [
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
+            ("--shortages", shortages),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -80,6 +84,7 @@ extension Servers: SeededCommand {
         options.compacts = compact ? true : nil
         options.hasTransactions = transactions ? true : nil
         options.hasGroups = groups
+        options.hasShortages = shortages
         options.leftOut = seeds.leaveOut.numbers
         return [options]
     }

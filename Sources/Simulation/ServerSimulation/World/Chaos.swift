@@ -56,12 +56,12 @@ struct Chaos {
     }
 
     /// Fails one write or sync; an operator restarts the server later, unless the sync only lacked room.
-    private mutating func failDisk(of machine: Machine) {
+    private mutating func failDisk(of machine: Machine, forShortage: Bool = false) {
         guard !machine.isDiskFailing else { return }
         machine.isDiskFailing = true
         let (disk, trigger) = (machine.disk, FaultPlan.Trigger.onCall(random.pick(1...10)))
-        let lacksRoom = random.happens(percent: 50)
-        disk.faults.syncLacksRoom = lacksRoom
+        let lacksRoom = forShortage || random.happens(percent: 50)
+        (disk.faults.syncLacksRoom, disk.faults.pathPart) = (lacksRoom, forShortage ? ".store" : "")
         if !lacksRoom, random.happens(percent: 50) {
             disk.faults.write = trigger
         } else {
@@ -71,6 +71,19 @@ struct Chaos {
             (disk.faults.write, disk.faults.sync) = (.never, .never)
             machine.isDiskFailing = false
             if !lacksRoom { world.crash(machine, .kill, downFor: 10) }
+        }
+    }
+
+    /// Fails syncs of stores for lack of room, until the time of faults ends.
+    static func keepCausingShortages(in world: World, _ random: SplitMix64) {
+        world.timeline.after(200) {
+            var chaos = Chaos(world: world, random: random)
+            guard world.timeline.now < world.plan.duration else { return }
+            let machines = chaos.machines
+            if !machines.isEmpty {
+                chaos.failDisk(of: chaos.random.pick(machines), forShortage: true)
+            }
+            keepCausingShortages(in: world, chaos.random)
         }
     }
 

@@ -77,6 +77,7 @@ struct ServersRun {
         for number in 0..<(plan.hasTransactions ? 3 : 0) { _ = Transactor("x\(number)", in: world) }
         if plan.trims { _ = Trimmer(in: world) }
         if plan.repairs.damagesFiles { DiskImage.keepTaking(in: world, world.random.fork()) }
+        if options.hasShortages { Chaos.keepCausingShortages(in: world, world.random.fork()) }
         cluster.keepUp()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
             timeline.after(act.time) {
