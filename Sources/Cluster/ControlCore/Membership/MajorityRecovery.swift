@@ -81,7 +81,9 @@ package final class MajorityRecovery {
         let surveyed = step(of: resumable) { [self] (found: Survey) throws(Fault) in
             try unopened.refuse(found.obstacles)
             let losses = self.losses(without: lost, found)
-            restoreAll(without: lost, found.remains) { resumable($0.map { losses }) }
+            restoreAll(without: lost, found.remains) { result in
+                resumable(result.map { losses.withDamage(of: self.losses(without: lost, $0)) })
+            }
         }
         try survey(
             without: lost, isFinal: false,
@@ -94,8 +96,9 @@ package final class MajorityRecovery {
             })
     }
 
+    /// Continues with the survey by which the partitions were restored.
     private func restoreAll(
-        without lost: Set<UInt32>, _ first: Remains, then completion: @escaping Completion<Void>
+        without lost: Set<UInt32>, _ first: Remains, then completion: @escaping Completion<Survey>
     ) {
         let steps: [(@escaping Completion<Void>) -> Void] = [
             { self.restore([.metadata], first, then: $0) },
@@ -111,15 +114,17 @@ package final class MajorityRecovery {
                 }
             },
             { self.awaitConnections(without: lost, then: $0) },
-            { self.restorePartitions(without: lost, then: $0) },
         ]
-        forEach(steps[...], then: completion) { $0($1) }
+        let followed = step(of: completion) { [self] (_: Void) in
+            restorePartitions(without: lost, then: completion)
+        }
+        forEach(steps[...], then: followed) { $0($1) }
     }
 
     /// The replicas that take the place of those without a copy are open by now, and servers are known
     /// that joined after this one's last news.
     private func restorePartitions(
-        without lost: Set<UInt32>, then completion: @escaping Completion<Void>
+        without lost: Set<UInt32>, then completion: @escaping Completion<Survey>
     ) {
         let surveyed = step(of: completion) { [self] (found: Survey) in
             let blocked = Set(found.findings.map(\.log.group))
@@ -130,7 +135,7 @@ package final class MajorityRecovery {
             }
             let restored = step(of: completion) { [self] (_: Void) throws(Fault) in
                 try unopened.refuse(found.findings)
-                guard missing > 0 else { return completion(.success(())) }
+                guard missing > 0 else { return completion(.success(found)) }
                 throw Fault(
                     .storageFailed,
                     "\(missing) new replicas cannot be opened; check the server logs")
@@ -345,6 +350,24 @@ package final class MajorityRecovery {
                         remaining: left.map(\.survivor.id.server).sorted(), source: source,
                         end: left.first { $0.survivor.id.server == source }?.end.rawValue ?? 0,
                         isDamaged: isDamaged))
+            }
+        }
+        return losses
+    }
+}
+
+extension ClusterLosses {
+    /// Includes the partitions whose newest replica has failed since, and so was not restored.
+    fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
+        var losses = self
+        for damaged in later.partitions where damaged.isDamaged {
+            let place = partitions.firstIndex {
+                $0.topic == damaged.topic && $0.number == damaged.number
+            }
+            if let place {
+                losses.partitions[place] = damaged
+            } else {
+                losses.partitions.append(damaged)
             }
         }
         return losses
