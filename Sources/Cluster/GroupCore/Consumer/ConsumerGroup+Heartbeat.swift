@@ -98,6 +98,10 @@ extension ConsumerGroup {
                 .fencedMemberEpoch,
                 "member epoch \(request.memberEpoch) is fenced; release all partitions and rejoin")
         }
+        if request.owned == nil, !request.isJoin, member.mustListPartitions {
+            // After this error, clients send all fields.
+            throw HeartbeatRefusal(.coordinatorNotAvailable, "list the owned partitions again")
+        }
         try Self.updateSubscription(of: &member, request, turn)
         member.stored.classicProtocol = nil
         if request.isJoin {

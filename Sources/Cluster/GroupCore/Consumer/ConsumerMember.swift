@@ -27,11 +27,14 @@ struct ConsumerMember: Sendable {
     private var acknowledged: Set<GroupPartition> = []
     /// Whether the member never took the partitions that it is to revoke, and so has no release to report.
     private var missedAssignment = false
+    /// Whether an earlier coordinator has assigned partitions, and may have seen them acknowledged.
+    private let isInherited: Bool
     /// The bytes that are kept for the subscribed names.
     private var namesSize = 0
 
     init(id: String, _ stored: ConsumerMemberMetadata = ConsumerMemberMetadata()) {
         self.id = id
+        isInherited = !stored.held.isEmpty
         subscribe(stored.subscription)
         self.stored = stored
     }
@@ -44,6 +47,9 @@ struct ConsumerMember: Sendable {
 
     /// Whether the member is known to have received its assignment.
     var hasAcknowledged: Bool { !isRevoking && acknowledged.count == stored.held.count }
+
+    /// Whether only a list of its partitions can tell that the member never took those to revoke.
+    var mustListPartitions: Bool { missedAssignment && isInherited }
 
     /// The bytes that are kept for the texts that the client chooses.
     var size: Int { stored.texts.reduce(id.utf8.count + namesSize) { $0 + ($1?.utf8.count ?? 0) } }

@@ -42,6 +42,20 @@ struct ReconciliationTests {
         #expect(driver.beat("b")?.numbers == nil)
     }
 
+    @Test(
+        "asks for the owned partitions after a failover and a heartbeat that may be delayed",
+        arguments: [Int32(0), 1], [false, true])
+    mutating func delayedAfterFailover(epoch: Int32, ownsAll: Bool) {
+        driver.beginHandover()
+        driver.failOver()
+        #expect(driver.beat("a", epoch, owning: [])?.memberEpoch == 2)
+        #expect(driver.beat("a")?.error == .coordinatorNotAvailable)
+        #expect(driver.beat("b")?.numbers == nil)
+        driver.beat("a", owning: ownsAll ? [0, 1, 2, 3] : [0, 1])
+        #expect(driver.beat("a")?.memberEpoch == (ownsAll ? 2 : 3))
+        #expect(driver.beat("b")?.numbers == (ownsAll ? nil : [2, 3]))
+    }
+
     @Test("needs no release of partitions whose assignment was lost")
     mutating func missedAssignment() {
         driver.beginHandover()
