@@ -219,14 +219,14 @@ package final class TopicChanges {
             if let id, topic.id != id {
                 throw Fault(.topicNotFound, "topic \(name) with id \(id.text) does not exist")
             }
-            guard state.featureLevel >= ClusterState.epochLevel else {
-                if !context.settings.layout.hasPeers { countDeletion() }
-                return [.topicDeleted(id: topic.id)]
-            }
-            try gate.mark(ClusterState.epochLevel)
             let terms = topic.placements.indices.compactMap { number in
                 context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
             }
+            guard state.featureLevel >= ClusterState.epochLevel else {
+                if !context.settings.layout.hasPeers { countDeletion(of: terms + [storedTerm]) }
+                return [.topicDeleted(id: topic.id)]
+            }
+            try gate.mark(ClusterState.epochLevel)
             let lastTerm = max(topic.initialTerm, terms.reduce(storedTerm, max).rawValue)
             // `cluster recover` may raise a term before the event is committed.
             return [.topic(.delete(id: topic.id, lastTerm: lastTerm + Survivors.termGap))]
@@ -235,9 +235,10 @@ package final class TopicChanges {
     }
 
     /// A failure does not stop the deletion, which may be the way to get room on the disk.
-    private func countDeletion() {
+    private func countDeletion(of terms: [Term]) {
         // The deletion will be refused, and the path may lead into another directory by now.
         guard context.failure == nil else { return }
+        for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
         do throws(Fault) {
             let term = context.metadataTerm
             try context.deletedTerms.countDeletion(metadataTerm: term)
