@@ -197,6 +197,10 @@ package struct ReplicaSpec: Sendable, Equatable {
                 var fault = Fault(error, of: name)
                 // No record of a log that does not open can be read, so the usual remedy applies.
                 if case .damaged = error { fault.hint = nil }
+                // The next attempt begins with a new log, so the failure does not last.
+                if case .failed(let file) = error, file.isPassing {
+                    fault = Fault(LogError.file(file), of: name)
+                }
                 throw fault
             }
         }
