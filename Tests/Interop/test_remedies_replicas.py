@@ -118,63 +118,74 @@ def test_a_disk_that_keeps_failing_is_replaced(site):
     assert is_complete()
 
 
-def test_a_replica_that_contradicts_its_leader_is_moved_away(site):
+def diverge(site, count, knows_later_term):
+    """Gives the third server a log with some records, while the cluster has one of 16 other ones.
+
+    Returns the server and the log. Its `hardstate` may know the term of the other records."""
     first, _, third = servers = site.start(3)
     log = create(site, first)
 
-    def stop_all():
-        for server in servers:
-            server.process.terminate()
-        for server in servers:
-            assert server.wait(SECONDS) == 0
+    def wait_for(count, running):
+        eventually(lambda: all(len(Replica(log.folder(server.data)).batches()) == count
+                               for server in running), SECONDS, "that all have the records")
 
-    def start_all():
-        for server in servers:
-            server.start()
-        site.wait_until_solved()
-
-    def last_term():
-        return max(frame.term for frame in Replica(log.folder(third.data)).frames)
-
-    def append(count):
-        produce(first, log, count, size=10)
-        eventually(lambda: len(Replica(log.folder(third.data)).batches()) == count, SECONDS,
-                   "that the third server has the records")
-
-    # The cluster commits records, is restored from a backup, and commits others in a later term.
-    stop_all()
+    # The metadata log ends at the backup: no server restarts, no producer gets an id.
+    site.wait_until_solved()
     for server in servers:
-        shutil.copytree(server.data, server.directory / "backup")
-    start_all()
-    append(30)
-    stop_all()
-    term = last_term()
-    other_history = log.folder(third.data).rename(third.directory / "other-history")
+        server.process.send_signal(signal.SIGSTOP)
     for server in servers:
-        shutil.rmtree(server.data)
-        (server.directory / "backup").rename(server.data)
-    while True:
-        start_all()
-        if last_term() > term:
-            break
-        stop_all()
-    append(15)
+        shutil.copytree(server.data, server.directory / "backup",
+                        ignore=shutil.ignore_patterns("socket"))
+    for server in servers:
+        server.process.send_signal(signal.SIGCONT)
+    client = Client(first.channel())
+    for _ in range(count):
+        client.produce(log.topic, [b"other"])
+    wait_for(count, servers)
+    # If two servers outlived the other one, they would begin a new term.
+    for server in servers[:2]:
+        server.process.send_signal(signal.SIGSTOP)
+    for server in servers[:2]:
+        server.kill()
     assert third.stop(SECONDS) == 0
     folder = log.folder(third.data)
-    shutil.rmtree(folder)
-    other_history.rename(folder)
+    other_history = shutil.copytree(folder, third.directory / "other-history")
+    restored = servers if knows_later_term else servers[:2]
+    for server in restored:
+        shutil.rmtree(server.data)
+        (server.directory / "backup").rename(server.data)
+    for server in restored:
+        server.start()
+    produce(first, log, 15, size=10)
+    wait_for(15, restored)
+    if knows_later_term:
+        assert third.stop(SECONDS) == 0
+        shutil.rmtree(folder)
+        other_history.rename(folder)
     third.start()
     # Only an append compares the logs.
     produce(first, log, 1, size=10)
+    return third, log
 
-    site.expect("Stop the server, move the replica's directory out of the data directory")
-    assert third.stop(SECONDS) == 0
-    kept = folder.rename(third.directory / "kept")
-    third.start()
-    eventually(lambda: (new := log.folder(third.data)) and len(Replica(new).batches()) == 16,
+
+def wait_for_the_rebuild(site, server, log):
+    eventually(lambda: (new := log.folder(server.data)) and len(Replica(new).batches()) == 16,
                SECONDS, "the rebuild")
     site.wait_until_solved()
-    assert len(Replica(kept).batches()) == 30
+
+
+def test_a_replica_whose_log_is_older_than_its_hard_state_is_rebuilt(site):
+    wait_for_the_rebuild(site, *diverge(site, 30, knows_later_term=True))
+
+
+def test_a_replica_that_contradicts_its_leader_is_moved_away(site):
+    third, log = diverge(site, 10, knows_later_term=False)
+    site.expect("Stop the server, move the replica's directory out of the data directory")
+    assert third.stop(SECONDS) == 0
+    kept = log.folder(third.data).rename(third.directory / "kept")
+    third.start()
+    wait_for_the_rebuild(site, third, log)
+    assert len(Replica(kept).batches()) == 10
     assert subprocess.run([site.binary, "debug", "dump-segment", *Replica(kept).stores],
                           capture_output=True, check=True, timeout=SECONDS).stdout
 
