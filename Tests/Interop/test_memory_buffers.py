@@ -13,7 +13,7 @@ import pytest
 
 import http2
 from clients import Client, logs, place, records
-from kafka_wire import NONE, NOT_LEADER, Wire, batch, fetch, fetched, metadata, produce, produced
+from kafka_wire import NONE, Wire, batch, fetch, fetched, metadata, produce, produced
 from memory import MIB, SCALE, limited, metric, wait_until_released
 from server import eventually
 
@@ -34,10 +34,7 @@ def servers(binary, tmp_path, request):
 def create(servers, topic, partitions=1):
     """Creates a topic; returns the leader of its first partition, and a server that forwards."""
     Client(servers[0].channel()).create(topic, partitions, max_message_bytes=9 * MIB)
-    return roles(servers, topic)
 
-
-def roles(servers, topic):
     def leader():
         with Wire(servers[0]) as wire:
             found = wire.ask(metadata([topic])).topics[0].partitions
@@ -198,41 +195,27 @@ def test_the_end_of_a_large_unary_request_is_read_in_a_full_budget(make_server):
 
 
 def test_many_large_producers_take_turns(servers):
-    leader, _ = create(servers, "orders")
+    leader, other = create(servers, "orders")
     value = b"x" * (4 * MIB)
     with Wire(leader) as wire:
         # Python computes checksums slowly.
         Client(leader.channel()).produce("orders", [value])
         encoded = bytes(fetched(wire.ask(fetch("orders"))).records)
 
-    def attempt(number):
-        """The offset, or None if the partition has got another leader."""
-        leader, other = roles(servers, "orders")
+    def send(number):
         if number % 2:
             with Wire(leader, timeout=300) as wire:
                 answer = produced(wire.ask(produce("orders", encoded, timeout=300_000)))
-            assert answer.error_code in (NONE, NOT_LEADER)
-            return answer.base_offset if answer.error_code == NONE else None
+                assert answer.error_code == NONE
+                return answer.base_offset
         request = logs.ProduceStreamRequest(
             partition=place("orders"), records=[records.Record(value=value)])
         options = [("grpc.use_local_subchannel_pool", 1)]
-        try:
-            with grpc.insecure_channel(other.address, options) as channel:
-                [answer] = Client(channel).log.ProduceStream(iter([request]), timeout=300)
-        except grpc.RpcError as error:
-            assert "CW-3006" in error.details()
-            return None
+        with grpc.insecure_channel(other.address, options) as channel:
+            [answer] = Client(channel).log.ProduceStream(iter([request]), timeout=300)
         assert not answer.HasField("error"), answer
         return answer.base_offset
 
-    def send(number):
-        while (offset := attempt(number)) is None:
-            repeated.append(number)
-            assert len(servers) > 1 and repeated.count(number) < 5
-        return offset
-
-    senders, repeated = 80 * min(SCALE, 4), []
+    senders = 80 * min(SCALE, 4)
     with concurrent.futures.ThreadPoolExecutor(senders) as pool:
-        offsets = set(pool.map(send, range(senders)))
-    # A repeated batch may be stored twice.
-    assert len(offsets) == senders and offsets <= set(range(1, senders + len(repeated) + 1))
+        assert sorted(pool.map(send, range(senders))) == list(range(1, senders + 1))
