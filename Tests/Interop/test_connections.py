@@ -52,13 +52,16 @@ def assert_healthy(server, topic="healthy"):
                 if error.code() != grpc.StatusCode.ALREADY_EXISTS:
                     raise
             for _ in range(10):
+                began = time.monotonic()
                 client.produce(topic, [b"x"])
+                assert time.monotonic() - began < 10
         except grpc.RpcError as error:
             assert error.code() == grpc.StatusCode.UNAVAILABLE
             return False
         return True
 
-    assert any(is_served() for _ in range(3))
+    attempts = 3 if "limits.handshake" in server.settings else 1
+    assert any(is_served() for _ in range(attempts))
 
 
 def test_a_silent_connection_is_closed_by_the_handshake_deadline(strict):
