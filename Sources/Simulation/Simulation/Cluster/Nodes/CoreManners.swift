@@ -143,6 +143,11 @@ struct CoreManners {
                 throw Violation(
                     "the leader takes back that \(follower.id) has \(peers[place].match)")
             }
+            guard follower.match == peers[place].match || input.isMessage(of: raft.term) else {
+                throw Violation(
+                    "the leader counts \(follower.match) of \(follower.id), "
+                        + "which was not acknowledged in term \(raft.term)")
+            }
             peers[place].match = follower.match
         }
         guard case .tick = input, !raft.isQuiet else { return }
@@ -175,6 +180,12 @@ struct CoreManners {
                 "\(raft.id) falls quiet at \(index), with \(raft.lastIndex) entries and "
                     + "\(raft.commit) committed")
         }
+    }
+}
+
+extension Input {
+    fileprivate func isMessage(of term: Term) -> Bool {
+        if case .message(let message) = self { message.term == term } else { false }
     }
 }
 
