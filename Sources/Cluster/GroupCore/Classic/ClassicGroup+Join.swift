@@ -58,7 +58,7 @@ extension ClassicGroup {
         let size = Member(id: known, request, sessionDeadline: 0).size
         let present = members[known]?.size ?? 0
         guard memberBytes - present + size <= turn.settings.memberBytesMax,
-            members.contains(known) || size <= turn.room
+            turn.hasRoom(for: size - present, isMember: members.contains(known))
         else { return .groupMaxSizeReached }
         return nil
     }

@@ -23,7 +23,7 @@ extension ClassicGroup {
             // Only the leader's first assignment counts: it may be durable already when the leader
             // retries.
             if isLeader, completing.assignments == nil {
-                guard let assignments = assignments(of: request, turn.settings) else {
+                guard let assignments = assignments(of: request, turn) else {
                     return refuse(.groupMaxSizeReached)
                 }
                 completing.assignments = assignments
@@ -57,14 +57,16 @@ extension ClassicGroup {
 
     /// The leader's assignments, without those for unknown members; `nil` if they are too large.
     private func assignments(
-        of request: SyncGroup, _ settings: GroupSettings
+        of request: SyncGroup, _ turn: Turn
     ) -> SortedMap<String, [UInt8]>? {
         var assignments = SortedMap<String, [UInt8]>()
         for entry in request.assignments where members.contains(entry.memberID) {
             assignments.set(entry.memberID, entry.assignment)
         }
         let size = assignments.values.reduce(memberBytes) { $0 + $1.count }
-        return size <= settings.memberBytesMax ? assignments : nil
+        let growth = members.values.reduce(size - memberBytes) { $0 - $1.assignment.count }
+        let fits = size <= turn.settings.memberBytesMax && turn.hasRoom(for: growth, isMember: true)
+        return fits ? assignments : nil
     }
 
     private func assignmentAnswer(

@@ -30,7 +30,7 @@ extension ConsumerGroup {
                 id: answer.memberID, ConsumerMemberMetadata(instanceID: request.instanceID))
         member.translate(
             Member(id: member.id, request, sessionDeadline: 0), offer.name, subscription)
-        guard members.hasRoom(for: member, turn.settings) else {
+        guard members.hasRoom(for: member, turn.settings), members.fitsMemory(member, turn) else {
             return JoinGroup.Answer(error: .groupMaxSizeReached, memberID: request.memberID)
         }
         member = admit(member, &turn)

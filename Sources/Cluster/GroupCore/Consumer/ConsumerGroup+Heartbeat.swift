@@ -121,7 +121,7 @@ extension ConsumerGroup {
                 "a group is limited to \(turn.settings.membersMax) members and "
                     + "\(turn.settings.memberBytesMax) bytes of subscriptions")
         }
-        guard member.size <= turn.room || members.predecessor(of: member) != nil else {
+        guard members.fitsMemory(member, turn) else {
             throw HeartbeatRefusal(.groupMaxSizeReached, "the groups have used up memory.groups")
         }
         return member

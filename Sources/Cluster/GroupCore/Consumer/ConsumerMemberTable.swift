@@ -43,6 +43,12 @@ struct ConsumerMemberTable: Sendable {
             && member.size - (former?.size ?? 0) <= max(settings.memberBytesMax - bytes, 0)
     }
 
+    /// Whether the coordinator has the memory for a new or changed member.
+    func fitsMemory(_ member: ConsumerMember, _ turn: Turn) -> Bool {
+        let former = predecessor(of: member)
+        return turn.hasRoom(for: member.size - (former?.size ?? 0), isMember: former != nil)
+    }
+
     /// Adds or updates a member, or removes it for `nil`; returns whether its durable state changed.
     @discardableResult
     mutating func set(_ id: String, _ member: ConsumerMember?) -> Bool {

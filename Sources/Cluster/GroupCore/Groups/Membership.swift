@@ -34,7 +34,11 @@ enum Membership: Sendable {
     var footprint: Int {
         let (count, bytes) =
             switch self {
-            case .classic(let group): (group.members.count, group.memberBytes)
+            case .classic(let group):
+                (
+                    group.members.count + group.pending.count,
+                    group.pending.keys.reduce(group.memberBytes) { $0 + $1.utf8.count }
+                )
             case .consumer(let group): (group.members.all.count, group.members.bytes)
             }
         return 512 * count + 2 * bytes

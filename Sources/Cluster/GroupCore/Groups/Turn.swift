@@ -30,6 +30,12 @@ struct Turn: Sendable {
         generator = SplitMix64(seed: seed)
     }
 
+    /// Whether a member may grow by some bytes; those of a group may exceed the limit by a tenth, so
+    /// that their rebalances continue.
+    func hasRoom(for growth: Int, isMember: Bool) -> Bool {
+        growth <= 0 || growth - (isMember ? settings.footprintMax / 10 : 0) <= room
+    }
+
     /// The monotonic time, in milliseconds.
     var now: Int64 { time.milliseconds }
 

@@ -63,7 +63,8 @@ extension SettingsTable {
             about: """
                 Memory for consumer groups, at about 2 KiB per group and 300 bytes per committed \
                 offset; in a cluster, each of the eight coordinators gets an eighth. New groups are \
-                rejected above 90 %, and new members and partitions at the limit.
+                rejected above 90 %, new members and partitions at the limit, and larger subscriptions \
+                and assignments above 110 %.
                 """),
         .share(
             "memory.transactions", \.memory.transactionBytes, in: budgetSizes, oneIn: 32,

@@ -193,6 +193,32 @@ struct JoinTests {
         #expect(driver.delete("g0") == [nil] && commit("new") == nil)
     }
 
+    @Test("member ids that are never used count in the coordinator's memory")
+    func footprintOfUnusedIDs() {
+        var driver = Driver { $0.footprintMax = 100_000 }
+        let client = String(repeating: "c", count: 1000)
+        let given = (0..<100).count { _ in
+            let join = driver.join(client: client, handshake: true)
+            return driver.joined(join)?.error == .memberIDRequired
+        }
+        #expect((30..<50).contains(given) && driver.core.footprint < 103_000)
+    }
+
+    @Test("a member grows only a little beyond the coordinator's memory", arguments: [true, false])
+    func footprintOfMembers(byAssignment: Bool) {
+        for (size, error) in [(102_000, nil), (120_000, GroupError.groupMaxSizeReached)] {
+            var driver = Driver { $0.footprintMax = 100_000 }
+            let (member, bytes) = (driver.stableGroup(1)[0], [UInt8](repeating: 1, count: size))
+            let join = driver.join(as: member, metadata: byAssignment ? [1] : bytes)
+            guard byAssignment else {
+                #expect(driver.joined(join).map(\.error) == .some(error))
+                continue
+            }
+            let sync = driver.sync(as: member, 2, giving: [member: bytes])
+            #expect(driver.synced(sync).map(\.error) == .some(error))
+        }
+    }
+
     @Test("a new member makes the others join again, and the leader stays the leader")
     func secondGeneration() throws {
         var driver = Driver()
