@@ -13,7 +13,8 @@ import pytest
 
 import http2
 from clients import Client, logs, place, records
-from kafka_wire import NONE, Wire, batch, fetch, fetched, metadata, produce, produced
+from kafka_wire import (NONE, Wire, batch, fetch, fetched, list_offsets, listed, metadata, produce,
+                        produced)
 from memory import MIB, SCALE, limited, metric, wait_until_released
 from server import eventually
 
@@ -156,6 +157,38 @@ def test_compressed_batches_are_decoded_a_few_at_a_time(binary, tmp_path):
         assert [record.offset for message in client.consume("packed")
                 for record in message.records] == list(range(300))
         assert metric(server, "cordwood_records_read_total", "packed") == [300]
+
+
+def test_batches_that_decompress_to_much_are_opened_in_turn(binary, tmp_path):
+    with limited(binary, tmp_path, 1, **{"listen.threads": 12}) as (server,):
+        encoded, client = batch([b"x" * MIB] * 32, codec="gzip"), Client(server.channel())
+        client.create("packed")
+
+        def store_and_find(_):
+            with Wire(server) as wire:
+                answer = produced(wire.ask(produce("packed", encoded, timeout=60_000)))
+                assert answer.error_code == NONE
+                assert listed(wire.ask(list_offsets("packed", 1))).offset == 0
+            return next(client.consume("packed", answer.base_offset + 31)).records[0].offset
+
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            assert sorted(pool.map(store_and_find, range(12))) == list(range(31, 12 * 32, 32))
+        with contextlib.ExitStack() as clients:
+            client.create("backlog")
+            client.produce_encoded("backlog", encoded)
+            for _ in range(10):
+                clients.enter_context(stalled_consume(server))
+            eventually(lambda: waiters(server) == 9, what="that one consumer has the batch")
+
+
+def test_a_batch_of_tiny_records_is_decoded_in_parts(binary, tmp_path):
+    count = 150_000 * SCALE
+    with limited(binary, tmp_path, 1) as (server,):
+        client = Client(server.channel())
+        client.create("tiny", max_message_bytes=9 * MIB)
+        client.produce_encoded("tiny", batch([b""] * count, codec="gzip"))
+        assert [offset for offset, _ in client.read("tiny", timeout=600)] == list(range(count))
+        assert metric(server, "cordwood_records_read_total", "tiny") == [count]
 
 
 def test_servers_that_forward_to_each_other_do_not_wait_for_each_other(binary, tmp_path):

@@ -54,7 +54,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             try await usage.pause(scope.caller, .consumedBytes)
             let read = try await ReservedRead(
                 partition, from: offset, bytesMax: 1, for: serviceContext.flow(of: request.metadata)
-            ) { try Self.responses(for: $0, from: offset, countMax: 1, memoryMax: $1) }
+            ) { try Self.responses(for: $0, from: offset, countMax: 1, within: $1) }
             guard let found = read.content.messages.first?.record, found.offset == wanted else {
                 throw outOfRange(wanted, partition)
             }
@@ -254,7 +254,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             let wanted = next
             let read = try await ReservedRead(
                 partition, from: wanted, bytesMax: Self.readBytes, for: flow
-            ) { try Self.responses(for: $0, from: wanted, countMax: .max, memoryMax: $1) }
+            ) { try Self.responses(for: $0, from: wanted, countMax: .max, within: $1) }
             // The access rules may have changed meanwhile.
             try scope.require(.read, on: Resource(.topic, partition.topic))
             next = read.nextOffset
@@ -266,9 +266,10 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
 
     /// A response for each record from an offset on.
     private static func responses(
-        for fetched: FetchedBatches, from start: Offset, countMax: Int, memoryMax: Int
+        for fetched: FetchedBatches, from start: Offset, countMax: Int,
+        within limits: DecodingLimits
     ) throws(Fault) -> ReadMessages<Log_V1_ConsumeResponse> {
-        try ReadMessages(decoding: fetched, from: start, memoryMax: memoryMax) {
+        try ReadMessages(decoding: fetched, from: start, within: limits) {
             view, records, header, responses in
             guard responses.count < countMax else { return nil }
             var response = Log_V1_ConsumeResponse()

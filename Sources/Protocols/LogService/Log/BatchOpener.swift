@@ -9,16 +9,18 @@ internal import Records
 enum BatchOpener {
     /// Calls a function for each record from an offset on, until it returns `false`.
     ///
+    /// - Returns: `false`, without any call, if the decompressed records exceed `sizeMax` but not the
+    ///   limit of all stored batches.
     /// - Throws: ``ErrorCode/dataLoss`` for damaged records, ``ErrorCode/unsupportedCompression``
     ///   for an unsupported codec.
     static func forEachRecord(
-        in batch: UnsafeRawBufferPointer, from start: Offset,
+        in batch: UnsafeRawBufferPointer, from start: Offset, sizeMax: Int,
         _ body: (RecordView, UnsafeRawBufferPointer, BatchHeader) -> Bool
-    ) throws(Fault) {
+    ) throws(Fault) -> Bool {
         let header = BatchHeader(reading: batch)
         let last = header.baseOffset.rawValue &+ Int64(header.lastOffsetDelta)
-        guard !header.attributes.isControl, last >= start.rawValue else { return }
-        try withRecords(of: batch, header) { records throws(Fault) in
+        guard !header.attributes.isControl, last >= start.rawValue else { return true }
+        return try withRecords(of: batch, header, sizeMax: sizeMax) { records throws(Fault) in
             var cursor = RecordCursor(records)
             while let view = try next(&cursor, header) {
                 guard header.baseOffset.rawValue &+ Int64(view.offsetDelta) >= start.rawValue
@@ -30,16 +32,22 @@ enum BatchOpener {
 
     /// Calls a function with the batch's uncompressed records.
     private static func withRecords(
-        of batch: UnsafeRawBufferPointer, _ header: BatchHeader,
+        of batch: UnsafeRawBufferPointer, _ header: BatchHeader, sizeMax: Int,
         _ body: (UnsafeRawBufferPointer) throws(Fault) -> Void
-    ) throws(Fault) {
+    ) throws(Fault) -> Bool {
         let records = RecordBatch.records(of: batch)
-        guard header.attributes.codec != CompressionCodec.none else { return try body(records) }
+        guard header.attributes.codec != CompressionCodec.none else {
+            try body(records)
+            return true
+        }
         let opened: [UInt8]
         do {
             opened = try BatchContent.inflate(
-                records, of: header, sizeMax: RecordBatch.openedSizeMax)
+                records, of: header, sizeMax: min(sizeMax, RecordBatch.openedSizeMax))
         } catch {
+            if case .decompression(.overLimit) = error, sizeMax < RecordBatch.openedSizeMax {
+                return false
+            }
             throw fault(error, header)
         }
         // `withUnsafeBytes` erases the type of errors, so pass them as a `Result`.
@@ -47,6 +55,7 @@ enum BatchOpener {
             Result { () throws(Fault) in try body(bytes) }
         }
         try result.get()
+        return true
     }
 
     private static func fault(_ error: BatchError, _ header: BatchHeader) -> Fault {

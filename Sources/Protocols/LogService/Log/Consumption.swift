@@ -116,7 +116,7 @@ struct Consumption: Sendable {
         let read = try await ReservedRead(
             cursor.partition, from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation,
             for: flow
-        ) { [cursor] in try messages(for: $0, of: cursor, memoryMax: $1) }
+        ) { [cursor] in try messages(for: $0, of: cursor, within: $1) }
         // The access rules may have changed while the consumer waited.
         try scope.require(.read, on: Resource(.topic, cursor.partition.topic))
         if !read.fetched.isEmpty {
@@ -128,7 +128,9 @@ struct Consumption: Sendable {
         return !read.fetched.isEmpty
     }
 
-    private func messages(for fetched: FetchedBatches, of cursor: PartitionCursor, memoryMax: Int)
+    private func messages(
+        for fetched: FetchedBatches, of cursor: PartitionCursor, within limits: DecodingLimits
+    )
         throws(Fault) -> ReadMessages<Cordwood_V1_ConsumeResponse>
     {
         let end = min(cursor.end ?? fetched.nextOffset, fetched.nextOffset)
@@ -138,7 +140,7 @@ struct Consumption: Sendable {
         response.uncommittedEnd = fetched.uncommittedEnd.rawValue
         response.nextOffset = end.rawValue
         guard isEncoded || fetched.isEmpty else {
-            return try decoded(fetched, from: cursor.next, as: response, memoryMax: memoryMax)
+            return try decoded(fetched, from: cursor.next, as: response, within: limits)
         }
         var content = ReadMessages<Cordwood_V1_ConsumeResponse>()
         if fetched.isEmpty {
@@ -160,11 +162,11 @@ struct Consumption: Sendable {
     /// Returns at least one message, which moves the consumer past batches without records.
     private func decoded(
         _ fetched: FetchedBatches, from start: Offset, as empty: Cordwood_V1_ConsumeResponse,
-        memoryMax: Int
+        within limits: DecodingLimits
     ) throws(Fault) -> ReadMessages<Cordwood_V1_ConsumeResponse> {
         var (message, size) = (empty, 0)
         var content = try ReadMessages<Cordwood_V1_ConsumeResponse>(
-            decoding: fetched, from: start, memoryMax: memoryMax
+            decoding: fetched, from: start, within: limits
         ) { view, records, header, messages in
             let record = Cordwood_V1_Record(view, in: records, header: header)
             guard record.offset < empty.nextOffset else { return nil }

@@ -4,7 +4,15 @@ internal import CommitLog
 internal import Faults
 internal import Records
 
-/// The messages that carry the first batches of a read, or all of them.
+/// The memory that decoding the batches of a read may take, in bytes.
+struct DecodingLimits {
+    /// The memory of the messages, above which no further batch is begun.
+    var memory: Int
+    /// The decompressed size of one batch.
+    var batchSize: Int
+}
+
+/// The messages that carry the first records of a read, or all of them.
 struct ReadMessages<Message: Sendable>: Sendable {
     /// The memory of a decoded record beside its bytes.
     private static var recordOverhead: Int { 192 }
@@ -13,7 +21,7 @@ struct ReadMessages<Message: Sendable>: Sendable {
     /// The size of the encoded messages, in bytes.
     var size = 0
     private(set) var recordCount = 0
-    /// The first batch that was left out, and the stored bytes before it; `nil` if none was.
+    /// The first offset that was left out, and the stored bytes before its batch; `nil` if none was.
     private(set) var rest: (offset: Offset, storedSize: Int)?
 
     /// The memory of the messages and their encoding.
@@ -21,22 +29,30 @@ struct ReadMessages<Message: Sendable>: Sendable {
 
     init() {}
 
-    /// Decodes whole batches, as long as their messages take less than some memory.
+    /// Decodes records, as far as the limits allow.
     ///
     /// - Parameter add: Adds a record to the messages and returns its size, or returns `nil` to stop.
     init(
-        decoding fetched: FetchedBatches, from start: Offset, memoryMax: Int,
+        decoding fetched: FetchedBatches, from start: Offset, within limits: DecodingLimits,
         add: (RecordView, UnsafeRawBufferPointer, BatchHeader, inout [Message]) -> Int?
     ) throws(Fault) {
         var (storedSize, goesOn) = (0, true)
         try fetched.forEachBatch { batch throws(Fault) in
             guard goesOn else { return }
-            guard recordCount == 0 || memorySize < memoryMax else {
-                (rest, goesOn) = ((BatchHeader(reading: batch).baseOffset, storedSize), false)
+            let base = BatchHeader(reading: batch).baseOffset
+            guard recordCount == 0 || memorySize < limits.memory else {
+                (rest, goesOn) = ((base, storedSize), false)
                 return
             }
-            storedSize += batch.count
-            try BatchOpener.forEachRecord(in: batch, from: start) { view, records, header in
+            let memoryMax = memorySize + limits.memory
+            let fits = try BatchOpener.forEachRecord(
+                in: batch, from: start, sizeMax: limits.batchSize
+            ) { view, records, header in
+                // Decoded, tiny records take many times their size, so their batch is read again.
+                guard memorySize < memoryMax + 2 * records.count else {
+                    (rest, goesOn) = ((base.advanced(by: Int(view.offsetDelta)), storedSize), false)
+                    return false
+                }
                 guard let added = add(view, records, header, &messages) else {
                     goesOn = false
                     return false
@@ -44,6 +60,8 @@ struct ReadMessages<Message: Sendable>: Sendable {
                 (size, recordCount) = (size + added, recordCount + 1)
                 return true
             }
+            if !fits { (rest, goesOn) = ((base, storedSize), false) }
+            storedSize += batch.count
         }
     }
 }

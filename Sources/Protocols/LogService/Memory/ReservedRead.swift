@@ -15,15 +15,18 @@ struct ReservedRead<Message: Sendable>: Sendable {
 
     /// Reads and converts batches, after waiting for the stream and for memory if necessary.
     ///
-    /// - Parameter convert: Gets the memory that its result should take. It is called again if that had
-    ///   to wait.
+    /// - Parameter convert: Gets the memory that it may take. It is called again if it needs more, or if
+    ///   its result had to wait.
     init(
         _ partition: Partition, from offset: Offset, bytesMax: Int,
         isolation: Isolation = .committed, for flow: ResponseFlow,
-        convert: (FetchedBatches, _ memoryMax: Int) throws -> ReadMessages<Message>
+        convert: (FetchedBatches, DecodingLimits) throws -> ReadMessages<Message>
     ) async throws {
         try await flow.waitForRoom()
         let (size, storedMax) = (min(bytesMax, flow.responseSize), flow.storedMax)
+        var limits = DecodingLimits(
+            memory: 4 * max(size, ResponsePace.sizeMin),
+            batchSize: max(2 << 20, flow.budget.limit / 16))
         var shortage = 0
         while true {
             let memory =
@@ -36,12 +39,18 @@ struct ReservedRead<Message: Sendable>: Sendable {
             // The records exist three times for a moment: as batches, as messages and encoded.
             shortage = 3 * memory.takeShortage()
             guard shortage == 0 else { continue }
-            let content = try convert(fetched, 4 * max(size, ResponsePace.sizeMin))
+            let content = try convert(fetched, limits)
+            if content.rest != nil, content.recordCount == 0 {
+                // The decompressed size of a batch is unknown, so reserve more in steps.
+                limits.batchSize *= 4
+                shortage = 3 * limits.batchSize
+                continue
+            }
             if let claim = memory.claim(content.memorySize) {
                 (self.fetched, self.content, self.claim, self.flow) = (
                     fetched, content, claim, flow
                 )
-                flow.storedMax = content.rest?.storedSize ?? 2 * storedMax
+                flow.storedMax = max(1024, content.rest?.storedSize ?? 2 * storedMax)
                 return
             }
             shortage = memory.takeShortage()

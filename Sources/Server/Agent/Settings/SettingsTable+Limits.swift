@@ -143,7 +143,8 @@ extension SettingsTable {
             "limits.queue", \.limits.queueBytes, in: (1 << 16)...(4 << 30),
             about: """
                 Maximum size of records queued for writing per partition. Above it, producers are \
-                throttled or receive a retriable error.
+                throttled or receive a retriable error. It is 64KiB while all queues together exceed an \
+                eighth of memory.limit.
                 """),
         .count(
             "limits.streams", \.limits.streams, in: 1...65_536,

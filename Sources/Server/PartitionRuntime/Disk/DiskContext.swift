@@ -21,7 +21,10 @@ package final class DiskContext: Sendable {
     package let clock: BrokerClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
-    let queueBytesMax: Int
+    let appendGate: DecompressionGate
+    /// A gate of their own for lookups by time, which wait for the disk in their turn.
+    let lookupGate: DecompressionGate
+    let queues: QueueLimits
     let verifiesReads: Bool
     /// Whether the data directory is still in place.
     let isInPlace: @Sendable () -> Bool
@@ -53,7 +56,9 @@ package final class DiskContext: Sendable {
         self.isInPlace = isInPlace
         self.observe = observe
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2)
-        queueBytesMax = settings.queueBytesMax
+        appendGate = DecompressionGate(settings.memory)
+        lookupGate = DecompressionGate(settings.memory)
+        queues = QueueLimits(settings)
         verifiesReads = settings.verifyReads
         guardian = Mutex(
             DiskGuardian(

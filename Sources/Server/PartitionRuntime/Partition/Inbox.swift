@@ -34,13 +34,16 @@ struct Inbox {
     private var builderTraces: [TraceContext] = []
     private var builderCapacity = 1024
     /// Queued bytes, including those being written.
-    private(set) var byteCount = 0
+    private(set) var byteCount = 0 { didSet { limits.add(byteCount - oldValue) } }
+    private let limits: QueueLimits
     /// Whether the log thread was told that batches are queued.
     var isAnnounced = false
     /// The fault for further appends, if they are refused.
     var refusal: Fault?
     /// Callbacks of callers that wait for room.
     var roomWaiters: [@Sendable () -> Void] = []
+
+    init(within limits: QueueLimits) { self.limits = limits }
 
     var hasBatches: Bool { !entries.isEmpty || builderPending != nil }
 

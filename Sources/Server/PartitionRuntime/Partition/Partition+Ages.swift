@@ -27,14 +27,14 @@ extension Partition {
     /// The timestamp of the first record at or after an offset; `nil` if it has none or cannot be read.
     private func timestamp(at offset: Offset) async -> Timestamp? {
         do throws(Fault) {
-            return Self.timestamp(at: offset, in: try await read(from: offset, bytesMax: 1))
+            return timestamp(at: offset, in: try await read(from: offset, bytesMax: 1))
         } catch {
             // Retention may have deleted the record meanwhile, or it is damaged.
             return nil
         }
     }
 
-    private static func timestamp(at offset: Offset, in batches: FetchedBatches) -> Timestamp? {
+    private func timestamp(at offset: Offset, in batches: FetchedBatches) -> Timestamp? {
         var found: Timestamp?
         batches.forEachBatch { bytes in
             guard found == nil else { return }
@@ -43,19 +43,19 @@ extension Partition {
             let records = RecordBatch.records(of: bytes)
             do throws(BatchError) {
                 if header.attributes.codec == CompressionCodec.none {
-                    found = try timestamp(at: offset, records, header)
+                    found = try Self.timestamp(at: offset, records, header)
                 } else {
                     let inflated = try BatchContent.inflate(
-                        records, of: header, sizeMax: RecordBatch.openedSizeMax)
+                        records, of: header, sizeMax: disk.lookupGate.sizeFree)
                     let result = inflated.withUnsafeBytes { bytes in
                         Result { () throws(BatchError) in
-                            try timestamp(at: offset, bytes, header)
+                            try Self.timestamp(at: offset, bytes, header)
                         }
                     }
                     found = try result.get()
                 }
             } catch {
-                // The header of a batch that cannot be decompressed still has a timestamp.
+                // The header of a batch that is damaged or very large still has a timestamp.
                 found =
                     header.attributes.isLogAppendTime ? header.maxTimestamp : header.baseTimestamp
             }

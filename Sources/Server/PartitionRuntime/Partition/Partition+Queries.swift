@@ -41,9 +41,10 @@ extension Partition {
         case .timestamp(let timestamp):
             let record = try await disk.readers.run { () throws(Fault) in
                 do throws(LogError) {
-                    return try snapshot.firstRecord(
-                        atOrAfter: timestamp, inflatedSizeMax: RecordBatch.openedSizeMax
-                    ).map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
+                    return try self.disk.lookupGate.run { sizeMax throws(LogError) in
+                        try snapshot.firstRecord(atOrAfter: timestamp, inflatedSizeMax: sizeMax)
+                            .map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
+                    }
                 } catch {
                     throw self.readFault(for: error)
                 }
@@ -73,9 +74,10 @@ extension Partition {
     package func recordWithMaxTimestamp(isolation: Isolation) async throws(Fault) -> (
         offset: Offset, timestamp: Timestamp
     )? {
-        try await query { snapshot throws(LogError) in
-            try snapshot.limited(to: isolation).recordWithMaxTimestamp(
-                inflatedSizeMax: RecordBatch.openedSizeMax)
+        try await query { [gate = disk.lookupGate] snapshot throws(LogError) in
+            try gate.run { sizeMax throws(LogError) in
+                try snapshot.limited(to: isolation).recordWithMaxTimestamp(inflatedSizeMax: sizeMax)
+            }
         }
     }
 

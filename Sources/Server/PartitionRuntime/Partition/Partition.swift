@@ -114,7 +114,7 @@ public final class Partition: Sendable {
         self.shard = shard
         disk = shard.disk
         onLeadership = group.topic == GroupsTopic.id ? shard.hooks.leadership : nil
-        inbox = Mutex(Inbox())
+        inbox = Mutex(Inbox(within: shard.disk.queues))
         published = Mutex(Published())
         limits = Mutex(Limits(batchSizeMax: batchSizeMax))
     }
@@ -293,9 +293,12 @@ public final class Partition: Sendable {
         {
             return batch
         }
-        return try BatchContent.accept(
-            batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, requiresKeys: requiresKeys,
-            isTransactional: part != nil)
+        return try disk.appendGate.run { inflatedSizeMax throws(BatchError) in
+            try BatchContent.accept(
+                batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec,
+                requiresKeys: requiresKeys, isTransactional: part != nil,
+                inflatedSizeMax: inflatedSizeMax)
+        }
     }
 
     /// Appends a batch and waits until it has the topic's durability.
@@ -362,9 +365,8 @@ public final class Partition: Sendable {
     public func waitForRoom(for bytes: Int = 0) async throws(Fault) {
         let waiter = Waiter()
         let mustWait = inbox.withLock { inbox -> Bool in
-            let isFull =
-                inbox.byteCount > disk.queueBytesMax / 2
-                || inbox.byteCount + bytes > disk.queueBytesMax
+            let bytesMax = disk.queues.bytesMax
+            let isFull = inbox.byteCount > bytesMax / 2 || inbox.byteCount + bytes > bytesMax
             // Any single append fits an empty queue.
             guard inbox.refusal == nil, inbox.byteCount > 0, isFull else { return false }
             inbox.roomWaiters.append { waiter.wake(.success(())) }
@@ -381,7 +383,7 @@ public final class Partition: Sendable {
     ) -> Bool {
         inbox.withLock { inbox -> Bool in
             guard inbox.refusal == nil, inbox.byteCount > 0,
-                inbox.byteCount + bytes > disk.queueBytesMax
+                inbox.byteCount + bytes > disk.queues.bytesMax
             else { return false }
             inbox.roomWaiters.append(callback)
             return true
@@ -392,7 +394,7 @@ public final class Partition: Sendable {
         if let refusal = inbox.refusal { return refusal }
         if let refusal = disk.refusal { return refusal }
         // A single batch always fits an empty queue.
-        guard inbox.byteCount == 0 || inbox.byteCount + size <= disk.queueBytesMax else {
+        guard inbox.byteCount == 0 || inbox.byteCount + size <= disk.queues.bytesMax else {
             return Fault(
                 .overloaded,
                 "the write queue of \(name) is full: \(inbox.byteCount) bytes are pending")

@@ -23,15 +23,17 @@ extension BatchContent {
     }
 
     /// Checks a batch like ``accept(_:sizeMax:packedBy:)``, for a compacted log also that no key is null.
+    ///
+    /// - Parameter inflatedSizeMax: Lowers the limit of the decompressed size.
     package static func accept(
         _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, requiresKeys: Bool,
-        isTransactional: Bool = false
+        isTransactional: Bool = false, inflatedSizeMax: Int = .max
     ) throws(BatchError) -> BatchBuffer {
         let header = try unsafe RecordBatch.checkHeader(
             batch.bytes, sizeMax: sizeMax, isTransactional: isTransactional)
         return try unsafe withRecords(
             RecordBatch.records(of: batch.bytes), of: header,
-            sizeMax: openedSizeMax(sizeMax)
+            sizeMax: min(openedSizeMax(sizeMax), inflatedSizeMax)
         ) { records throws(BatchError) in
             let summary = try unsafe RecordBatch.summarize(records, of: header)
             if requiresKeys, let index = summary.firstKeyless { throw .missingKey(at: Int(index)) }

@@ -65,6 +65,30 @@ struct LogThreadTests {
         await server.close()
     }
 
+    @Test("queues no more than an eighth of the memory limit for clients that do not wait")
+    func queuesWithinMemoryLimit() async throws {
+        let disk = GatedDisk()
+        let server = try TestServer(disk) { $0.memory.limit = 32 << 20 }
+        try await server.open("logs", partitionCount: 1)
+        let (partition, answers) = (try server.partition(0), Answers())
+        let queuedMax = await disk.syncs.holding {
+            (0..<100).reduce(0) { most, number in
+                partition.append(Samples.batch(number..<(number + 1), size: 1_000_000)) {
+                    if case .failure(let fault) = $0 {
+                        answers.add(fault)
+                    } else {
+                        answers.add(nil)
+                    }
+                }
+                return max(most, partition.queuedBytes)
+            }
+        }
+        try await eventually("all are answered") { answers.count == 100 }
+        #expect(queuedMax < 6_000_000 && Set(answers.faults.map(\.code)) == [.overloaded])
+        try await eventually("the limit is back") { partition.disk.queues.bytesMax == 32 << 20 }
+        await server.close()
+    }
+
     @Test("answers all who ask while it ends")
     func answersAtTheEnd() async throws {
         let disk = GatedDisk()
