@@ -96,6 +96,22 @@ extension GroupCore {
         for id in groups.ids { groups[id]?.offsets.walk { body(id, $0, $1) } }
     }
 
+    /// Calls `body` with each group and each topic that it is subscribed to or has offsets in, and with
+    /// these offsets.
+    package func walkTopics(
+        _ body: (_ group: String, _ topic: String, [(Int32, CommittedOffset)], _ isSubscribed: Bool)
+            -> Void
+    ) {
+        for id in groups.ids {
+            guard let group = groups[id] else { continue }
+            let subscribed = group.subscribedTopics
+            for topic in subscribed.union(group.offsets.topics.keys).sorted() {
+                let rows = group.offsets.topics[topic].map { Array(zip($0.keys, $0.values)) }
+                body(id, topic, rows ?? [], subscribed.contains(topic))
+            }
+        }
+    }
+
     /// Whether replayed members keep their partitions of unknown topics until the owner confirms
     /// its topics with ``Input/topics(_:isConfirmed:at:)``.
     public var awaitsTopicConfirmation: Bool { turn.awaitsTopicConfirmation }

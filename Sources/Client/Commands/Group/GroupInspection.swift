@@ -14,8 +14,8 @@ struct GroupDescribeCommand: Verb {
             "cordwood group describe billing", "cordwood group describe billing -o json",
             """
             TARGET-ASSIGNMENT lists the partitions that a member will own after the rebalance. \
-            LAG-SECONDS is the age of the oldest unconsumed record. A dash means that no offset is \
-            committed or the lag is unknown.
+            LAG-SECONDS is the age of the oldest unconsumed record. Without a committed offset, all \
+            records of a partition count. A dash means that no offset is committed or the lag is unknown.
             """))
 
     @Argument(help: "The group.")
@@ -76,7 +76,8 @@ struct GroupLagCommand: Verb {
             """
             Lag in records excludes those deleted by retention, and includes transaction markers \
             and aborted records after the first unconsumed record. Lag in seconds is the time since \
-            that record arrived. A dash means that no offset is committed or the lag is unknown.
+            that record arrived. All partitions of the topics that the group is subscribed to or has \
+            offsets in are listed; without a committed offset, all their records count.
             """))
 
     @Argument(help: "The group.")

@@ -102,7 +102,7 @@ struct GroupLag: Equatable {
     private(set) var records = 0
     /// The age of the oldest of these records; `nil` if it is unknown for every partition.
     private(set) var time: Duration?
-    /// Partitions with an unknown lag: without a committed offset, or deleted.
+    /// Partitions with an unknown lag: without a leader, or deleted.
     private(set) var unknownCount = 0
 
     init(_ description: GroupDescription) {

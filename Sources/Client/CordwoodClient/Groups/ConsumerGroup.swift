@@ -124,7 +124,7 @@ public struct GroupOffset: Sendable, Hashable {
     public let logStartOffset: Offset?
     /// The offset after the last record that readers may see; `nil` if the partition was deleted.
     public let highWatermark: Offset?
-    /// The number of records left to consume; `nil` without a committed offset or partition.
+    /// The number of records left to consume, all without a committed offset; `nil` if it is unknown.
     public let lag: Int?
     /// The age of the first of these records; zero without any, `nil` if unknown.
     public let lagTime: Duration?

@@ -230,22 +230,37 @@ extension Group {
         }
     }
 
-    /// Deletes the expired offsets of a group without members.
+    /// Deletes the expired offsets of a group without members, or in topics that a stable group has left.
     mutating func expireOffsets(_ turn: inout Turn) {
-        guard isUnused else { return }
         let now = turn.time.wallTime.rawValue
         let retention = turn.settings.offsetRetention
-        let emptySince = membership.protocolType.isEmpty ? Int64.min : membership.stateTime
-        let expired = offsets.partitions { committed in
+        let isAgedByGroup = isUnused && !membership.protocolType.isEmpty
+        let emptySince = isAgedByGroup ? membership.stateTime : Int64.min
+        var expired = offsets.partitions { committed in
             if let expireTime = committed.expireTime { return expireTime.rawValue <= now }
             guard let retention else { return false }
             let (age, overflow) = now.subtractingReportingOverflow(
                 max(committed.commitTime.rawValue, emptySince))
             return !overflow && age >= retention
         }
+        if !isUnused, !expired.isEmpty { expired = abandoned(among: expired, turn) }
         guard !expired.isEmpty else { return }
         append(
             expired.map { .offset(group: id, $0, nil) },
             .expiry(group: id, count: expired.count), &turn)
+    }
+
+    /// The partitions that no member of a stable group reads, and that no commit is about to change.
+    private func abandoned(among partitions: [TopicPartition], _ turn: Turn) -> [TopicPartition] {
+        guard isAvailable, listing.state == .stable, !turn.awaitsTopicConfirmation,
+            membership.protocolType == ConsumerGroup.protocolType,
+            membership.subscribedTopics != nil
+        else { return [] }
+        let subscribed = subscribedTopics
+        let (underWay, pending) = (Set(turn.partitionsUnderWay(in: id)), projectedPending(turn))
+        return partitions.filter {
+            !subscribed.contains($0.topic) && !underWay.contains($0)
+                && pending.deletions(in: $0, of: id).isEmpty
+        }
     }
 }

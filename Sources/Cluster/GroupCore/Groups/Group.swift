@@ -137,8 +137,17 @@ struct Group: Sendable {
         return listing
     }
 
+    /// The topics that consumers in the group are subscribed to.
+    var subscribedTopics: Set<String> {
+        guard membership.protocolType == ConsumerGroup.protocolType else { return [] }
+        // The matches of a pattern show only in the assignment.
+        let assigned = membership.consumer?.overview.members.flatMap { $0.target.map(\.topic) }
+        return (membership.subscribedTopics ?? []).union(assigned ?? [])
+    }
+
     var overview: GroupOverview {
         var overview = membership.overview
+        overview.subscribedTopics = subscribedTopics
         if isDead { overview.state = .dead }
         offsets.walk { overview.commits.append(GroupOverview.Commit(partition: $0, committed: $1)) }
         return overview

@@ -130,6 +130,8 @@ public struct GroupOverview: Sendable, Equatable {
     public var type = GroupType.classic
     /// `nil` in a classic group.
     public var assignmentEpoch: Int32?
+    /// The topics that consumers in the group are subscribed to.
+    package var subscribedTopics: Set<String> = []
 }
 
 /// A partition by its topic's name.

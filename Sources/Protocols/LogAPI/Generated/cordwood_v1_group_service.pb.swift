@@ -193,8 +193,8 @@ public nonisolated struct Cordwood_V1_GroupOffset: Sendable {
   /// Clears the value of `highWatermark`. Subsequent reads from it will return its default value.
   public mutating func clearHighWatermark() {self._highWatermark = nil}
 
-  /// The number of records that the group has not consumed yet. Absent if no offset was committed or
-  /// the partition does not exist.
+  /// The number of records that the group has not consumed yet. Without a committed offset, all records
+  /// count. Absent if the partition does not exist or has no leader.
   public var lagRecords: Int64 {
     get {_lagRecords ?? 0}
     set {_lagRecords = newValue}

@@ -160,7 +160,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         let groups = try await coordinator.describeGroups(
             allowed, partitionsMax: Self.describedPartitionsMax)
         var bytes = 0
-        return await messages(of: groups, in: scope).prefix { description in
+        return messages(of: groups, in: scope).prefix { description in
             defer { bytes += GroupPage.size(of: description) }
             return bytes < GroupPage.bytesMax
         }
@@ -171,7 +171,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     ) async throws -> Cordwood_V1_DescribeGroupResponse {
         let group = try await scope.groups(for: .describe, on: request.group)
             .describeGroup(request.group)
-        return await messages(of: [group], in: scope)[0]
+        return messages(of: [group], in: scope)[0]
     }
 
     func reset(
@@ -254,20 +254,12 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     /// The descriptions of groups, as far as the caller may see their topics.
     private func messages(
         of groups: [GroupDescription], in scope: RequestScope
-    ) async -> [Cordwood_V1_DescribeGroupResponse] {
-        let groups = groups.map { $0.visible(in: scope) }
-        let uncommitted = groups.map(\.uncommitted)
-        let bounds = await bounds(of: Set(uncommitted.flatMap(\.keys)), in: scope)
-        return zip(groups, uncommitted).map { group, uncommitted in
+    ) -> [Cordwood_V1_DescribeGroupResponse] {
+        groups.map { $0.visible(in: scope) }.map { group in
             var rows = group.offsets.map(Cordwood_V1_GroupOffset.init)
-            for (owned, member) in uncommitted {
-                var row = Cordwood_V1_GroupOffset()
-                row.partition = Cordwood_V1_TopicPartition(owned.topic, owned.partition)
-                row.memberID = member
-                if let found = bounds[owned] {
-                    row.logStartOffset = found.logStartOffset.rawValue
-                    row.highWatermark = found.highWatermark.rawValue
-                }
+            for var row in group.uncommitted.map(Cordwood_V1_GroupOffset.init) {
+                row.clearCommittedOffset()
+                row.clearCommitTimeMs()
                 rows.append(row)
             }
             var response = Cordwood_V1_DescribeGroupResponse()
@@ -285,31 +277,9 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
             return response
         }
     }
-
-    /// Describes partitions, without those whose bounds are unknown.
-    private func bounds(
-        of names: Set<OwnedPartition>, in scope: RequestScope
-    ) async -> [OwnedPartition: PartitionDescription] {
-        let partitions = names.compactMap { name in
-            // A deleted partition has no bounds to report.
-            (try? scope.partition(name.topic, name.partition, for: .describe)).map { (name, $0) }
-        }
-        let found = await broker.describe(partitions.map(\.1))
-        return Dictionary(uniqueKeysWithValues: zip(partitions.map(\.0), found))
-            .filter(\.value.isKnown)
-    }
 }
 
 extension GroupDescription {
-    /// The assigned partitions without a committed offset, and their members.
-    fileprivate var uncommitted: [OwnedPartition: String] {
-        let committed = Set(
-            offsets.map { OwnedPartition(topic: $0.topic, partition: $0.partition) })
-        let assigned = members.flatMap { member in member.partitions.map { ($0, member.id) } }
-        return Dictionary(
-            assigned.filter { !committed.contains($0.0) }, uniquingKeysWith: { first, _ in first })
-    }
-
     /// The group without the topics that a caller may not see.
     fileprivate func visible(in scope: RequestScope) -> GroupDescription {
         func sees(_ topic: String) -> Bool {
@@ -317,6 +287,7 @@ extension GroupDescription {
         }
         var group = self
         group.offsets.removeAll { !sees($0.topic) }
+        group.uncommitted.removeAll { !sees($0.topic) }
         for member in group.members.indices {
             group.members[member].partitions.removeAll { !sees($0.topic) }
             group.members[member].targetPartitions?.removeAll { !sees($0.topic) }

@@ -88,7 +88,8 @@ extension SettingsTable {
             "kafka.groups.offset_retention", \.kafka.offsetRetention,
             in: 60_000...(3650 * 86_400_000), isEndless: true,
             about: """
-                Retention time for the committed offsets of an empty group; -1 keeps them until \
+                Retention time for the committed offsets of an empty group, and of topics that a group \
+                has left; -1 keeps them until \
                 their topic is deleted.
                 """
         ).shared,

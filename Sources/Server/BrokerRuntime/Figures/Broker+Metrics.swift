@@ -112,15 +112,17 @@ extension Broker {
     }
 
     private func addGroups(to page: inout MetricPage) async {
-        let lags = await groups.lags(at: serverNumber, countMax: .max)
+        var (lags, droppedCount) = ([GroupLagFigure](), 0)
         // Keyed by bytes, because `String` equality would merge two spellings of a group's id.
         var totals: [[UInt8]: (records: Int64, milliseconds: Int64)] = [:]
-        for lag in lags {
+        await groups.walkLags(at: serverNumber) { lag in
             let key = Array(lag.group.utf8)
             let total = totals[key] ?? (0, 0)
             totals[key] = (
                 total.records + lag.lagRecords, max(total.milliseconds, lag.lagMilliseconds)
             )
+            if lags.count < Self.groupLagsMax { lags.append(lag) } else { droppedCount += 1 }
+            return true
         }
         page.allow(moreSeries: 2 * totals.count)
         for (key, total) in totals.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
@@ -128,8 +130,8 @@ extension Broker {
             page.add(.groupTotalLagRecords, Double(total.records), group)
             page.add(.groupMaxLagSeconds, Double(total.milliseconds) / 1000, group)
         }
-        page.add(.droppedSeries, Double(2 * max(0, lags.count - Self.groupLagsMax)))
-        for lag in lags.prefix(Self.groupLagsMax) {
+        page.add(.droppedSeries, Double(2 * droppedCount))
+        for lag in lags {
             let labels = [lag.group, lag.topic, "\(lag.partition)"]
             page.add(.groupLagRecords, Double(lag.lagRecords), labels)
             page.add(.groupLagSeconds, Double(lag.lagMilliseconds) / 1000, labels)

@@ -28,12 +28,20 @@ extension GroupCoordinator {
             let key = ObjectIdentifier(coordinator)
             if cores[key] == nil { cores[key] = try await coordinator.inspect() }
             guard let overview = cores[key]?.overview(of: id) else { continue }
-            let commits = overview.commits.filter { isCurrent($0.committed, $0.partition.topic) }
-            groups.append(GroupDescription(id, overview, commits))
-            count += overview.members.reduce(commits.count) { $0 + $1.partitions.count }
+            let group = description(of: overview, topics)
+            groups.append(group)
+            count += overview.members.reduce(group.offsets.count + group.uncommitted.count) {
+                $0 + $1.partitions.count
+            }
         }
-        let describer = GroupBatchDescriber(topics: topics)
-        return await describer.addingLags(to: groups)
+        return await GroupBatchDescriber(topics: topics).addingLags(to: groups)
+    }
+
+    /// The description of a group, without bounds and lags.
+    func description(of overview: GroupOverview, _ topics: TopicSource) -> GroupDescription {
+        let commits = overview.commits.filter { isCurrent($0.committed, $0.partition.topic) }
+        // A topic that does not exist has no partitions.
+        return GroupDescription(overview, commits) { (try? topics.topic($0))?.partitionCount ?? 0 }
     }
 }
 
@@ -41,7 +49,7 @@ extension GroupCoordinator {
 ///
 /// The bounds of a partition give the lag of the groups that are at its end. The leader is asked only
 /// for the age of unconsumed records, once for each distinct offset.
-private struct GroupBatchDescriber {
+struct GroupBatchDescriber {
     private struct Position: Hashable {
         var partition: OwnedPartition
         var offset: Offset
@@ -58,16 +66,21 @@ private struct GroupBatchDescriber {
     let topics: TopicSource
 
     func addingLags(to groups: [GroupDescription]) async -> [GroupDescription] {
-        let backlogs = await backlogs(at: Set(groups.flatMap(\.offsets).map(Position.init)))
+        let rows = groups.flatMap { $0.offsets + $0.uncommitted }
+        let backlogs = await backlogs(at: Set(rows.map(Position.init)))
+        func addingLag(to row: GroupOffsetDescription) -> GroupOffsetDescription {
+            let backlog = backlogs[Position(row)]
+            var row = row
+            (row.logStartOffset, row.highWatermark) = (
+                backlog?.logStartOffset, backlog?.highWatermark
+            )
+            (row.lag, row.lagMilliseconds) = (backlog?.records, backlog?.milliseconds)
+            return row
+        }
         return groups.map { group in
             var group = group
-            for place in group.offsets.indices {
-                let backlog = backlogs[Position(group.offsets[place])]
-                group.offsets[place].logStartOffset = backlog?.logStartOffset
-                group.offsets[place].highWatermark = backlog?.highWatermark
-                group.offsets[place].lag = backlog?.records
-                group.offsets[place].lagMilliseconds = backlog?.milliseconds
-            }
+            group.offsets = group.offsets.map(addingLag)
+            group.uncommitted = group.uncommitted.map(addingLag)
             return group
         }
     }
@@ -136,8 +149,10 @@ private struct GroupBatchDescriber {
 }
 
 extension GroupDescription {
-    /// The description of a group, without bounds and lags.
-    init(_ id: String, _ overview: GroupOverview, _ commits: [GroupOverview.Commit]) {
+    fileprivate init(
+        _ overview: GroupOverview, _ commits: [GroupOverview.Commit],
+        partitionCount: (String) -> Int
+    ) {
         var owners: [OwnedPartition: String] = [:]
         let members = overview.members.map { member in
             let partitions = Self.owned(member.partitions)
@@ -156,10 +171,20 @@ extension GroupDescription {
                 memberID: owners[OwnedPartition(topic: topic, partition: number)])
         }
         self.init(
-            id: id, state: overview.state.rawValue, protocolType: overview.protocolType,
+            id: overview.groupID, state: overview.state.rawValue,
+            protocolType: overview.protocolType,
             protocolName: overview.protocolName, generation: overview.generation,
             members: members, offsets: offsets, type: overview.type.rawValue,
             assignmentEpoch: overview.assignmentEpoch)
+        let committed = Set(Self.owned(commits.map(\.partition)))
+        let read = overview.subscribedTopics.union(committed.map(\.topic)).flatMap { topic in
+            (0..<partitionCount(topic)).map { OwnedPartition(topic: topic, partition: $0) }
+        }
+        uncommitted = Set(read).union(owners.keys).subtracting(committed).sorted().map {
+            GroupOffsetDescription(
+                topic: $0.topic, partition: $0.partition, committedOffset: .zero, metadata: "",
+                commitTime: .none, memberID: owners[$0])
+        }
     }
 
     private static func owned(_ partitions: [TopicPartition]) -> [OwnedPartition] {

@@ -16,7 +16,7 @@ public struct GroupLagFigure: Sendable, Equatable {
     public var topic: String
     /// The partition's number, from 0.
     public var partition: Int
-    /// Readable records from the group's committed offset on.
+    /// Readable records from the group's committed offset on; all of them if it has none.
     public var lagRecords: Int64
     /// How long the first of them has been there, in milliseconds; 0 if there is none.
     public var lagMilliseconds: Int64
@@ -52,19 +52,43 @@ final class GroupLags: Sendable {
         self.monotonic = monotonic
     }
 
-    /// The lags in the partitions that this server leads, sorted by group, topic and partition.
-    func figures(countMax: Int = .max, local: @escaping LocalPositions) async -> [GroupLagFigure] {
-        var positions = await positions(local: local)
-        if positions.count > countMax {
-            positions.sort { ($0.group, $0.partition) < ($1.group, $1.partition) }
+    /// Calls `body` with the lags in the partitions that this server leads, by group, until it returns
+    /// `false`.
+    ///
+    /// In a partition without a committed offset, all records count.
+    func walk(local: @escaping LocalPositions, _ body: (GroupLagFigure) -> Bool) async {
+        // The sort is stable, so the positions of a group in a topic stay together.
+        let positions = await positions(local: local).sorted { $0.group < $1.group }
+        var wholes: [TopicID: [GroupLagFigure]] = [:]
+        for (place, position) in positions.enumerated() {
+            guard position.partition.partition == GroupPosition.uncommitted else {
+                if let figure = await figure(of: position), !body(figure) { return }
+                continue
+            }
+            let topic = position.partition.topic
+            if wholes[topic] == nil { wholes[topic] = await figuresFromStart(of: topic) }
+            let committed = Set(
+                positions[..<place].reversed().prefix {
+                    $0.partition.topic == topic && $0.group.utf8.elementsEqual(position.group.utf8)
+                }.map { Int($0.partition.partition) })
+            for var figure in wholes[topic] ?? [] where !committed.contains(figure.partition) {
+                figure.group = position.group
+                guard body(figure) else { return }
+            }
         }
+    }
+
+    /// The lags of a group that has read nothing of a topic.
+    private func figuresFromStart(of topic: TopicID) async -> [GroupLagFigure] {
         var figures: [GroupLagFigure] = []
-        for position in positions.prefix(countMax) {
+        var partition = GroupID(topic: topic, partition: 0)
+        // The lookup fails behind the last partition.
+        while (try? topics.partition(topic, Int(partition.partition))) != nil {
+            let position = GroupPosition(group: "", partition: partition, offset: .zero)
             if let figure = await figure(of: position) { figures.append(figure) }
+            partition = GroupID(topic: topic, partition: Int(partition.partition) + 1)
         }
-        return figures.sorted {
-            ($0.group, $0.topic, $0.partition) < ($1.group, $1.topic, $1.partition)
-        }
+        return figures
     }
 
     private func figure(of position: GroupPosition) async -> GroupLagFigure? {

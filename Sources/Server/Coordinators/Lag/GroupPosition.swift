@@ -10,6 +10,11 @@ package struct GroupPosition: Sendable, Equatable {
     package var partition: GroupID
     package var offset: Offset
 
+    /// The number that stands for the partitions of a topic in which the group has no offset.
+    ///
+    /// It follows the group's positions in that topic. Earlier releases skip it as an unknown partition.
+    static let uncommitted = UInt32(Int32.max)
+
     package init(group: String, partition: GroupID, offset: Offset) {
         self.group = group
         self.partition = partition

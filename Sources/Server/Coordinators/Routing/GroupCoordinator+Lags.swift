@@ -4,6 +4,7 @@ internal import ClusterCore
 internal import Faults
 internal import GroupCore
 internal import HostCore
+internal import Records
 internal import Replication
 
 extension GroupCoordinator {
@@ -20,9 +21,19 @@ extension GroupCoordinator {
     ///
     /// - Parameter server: The number of this server.
     package func lags(at server: UInt32, countMax: Int) async -> [GroupLagFigure] {
-        await lagCollector?.figures(countMax: countMax) {
-            await self.positions(ofPart: $0, ledBy: server)
-        } ?? []
+        var figures: [GroupLagFigure] = []
+        await walkLags(at: server) { figure in
+            if figures.count < countMax { figures.append(figure) }
+            return figures.count < countMax
+        }
+        return figures.sorted {
+            ($0.group, $0.topic, $0.partition) < ($1.group, $1.topic, $1.partition)
+        }
+    }
+
+    /// Calls `body` with each lag of ``lags(at:countMax:)``, by group, until it returns `false`.
+    package func walkLags(at server: UInt32, _ body: (GroupLagFigure) -> Bool) async {
+        await lagCollector?.walk(local: { await self.positions(ofPart: $0, ledBy: server) }, body)
     }
 
     /// The committed offsets of groups that are coordinated here, in partitions that a server leads.
@@ -43,18 +54,21 @@ extension GroupCoordinator {
         let led = topics.groupsLedBy(server)
         var ids: [String: TopicID] = [:]
         for topic in topics.topics() { ids[topic.name] = topic.topicID }
+        let ledCounts = Dictionary(led.map { ($0.topic, 1) }, uniquingKeysWith: +)
         var positions: [GroupPosition] = []
         var size = 0
-        core.walkOffsets { group, place, committed in
-            // A commit may have been in flight while its topic was deleted and created anew.
-            guard size < Self.positionsSizeMax,
-                let id = ids[place.topic], committed.topicID == 0 || committed.topicID == id.number
+        core.walkTopics { group, topic, offsets, isSubscribed in
+            guard size < Self.positionsSizeMax, let id = ids[topic], let ledCount = ledCounts[id]
             else { return }
-            let partition = GroupID(topic: id, partition: Int(place.partition))
-            guard led.contains(partition) else { return }
-            size += 30 + group.utf8.count
-            positions.append(
-                GroupPosition(group: group, partition: partition, offset: committed.offset))
+            // A commit may have been in flight while its topic was deleted and created anew.
+            let current = offsets.filter { $1.topicID == 0 || $1.topicID == id.number }
+            var found = current.map { (GroupID(topic: id, partition: Int($0)), $1.offset) }
+                .filter { led.contains($0.0) }
+            if found.count < ledCount, isSubscribed || !current.isEmpty {
+                found.append((GroupID(topic: id, partition: Int(GroupPosition.uncommitted)), .zero))
+            }
+            size += found.count * (30 + group.utf8.count)
+            positions += found.map { GroupPosition(group: group, partition: $0, offset: $1) }
         }
         return positions
     }

@@ -29,9 +29,9 @@ extension GroupCoordinator {
         guard let overview = try await overview(of: id) else {
             throw Fault(.groupIDNotFound, group: id)
         }
-        var group = GroupDescription(id, overview, [])
-        group.offsets = await describe(overview.commits, ownedBy: group.members)
-        return group
+        guard let topics else { throw .stopping }
+        let group = description(of: overview, topics)
+        return await GroupBatchDescriber(topics: topics).addingLags(to: [group])[0]
     }
 
     private func overview(of group: String) async throws(Fault) -> GroupOverview? {
@@ -40,57 +40,6 @@ extension GroupCoordinator {
                 ? Fault(.notCoordinator, group: group) : .stopping
         }
         return try await coordinator.inspect().overview(of: group)
-    }
-
-    /// Partitions whose lag is measured at a time.
-    private static let looksMax = 8
-
-    private func describe(
-        _ commits: [GroupOverview.Commit], ownedBy members: [GroupMemberDescription]
-    ) async -> [GroupOffsetDescription] {
-        var owners: [OwnedPartition: String] = [:]
-        for member in members {
-            for partition in member.partitions { owners[partition] = member.id }
-        }
-        let current = commits.filter { isCurrent($0.committed, $0.partition.topic) }
-        let offsets = await withTaskGroup(
-            of: (Int, GroupOffsetDescription).self
-        ) { group in
-            var described: [GroupOffsetDescription?] = Array(repeating: nil, count: current.count)
-            for (place, commit) in current.enumerated() {
-                if place >= Self.looksMax, let (done, offset) = await group.next() {
-                    described[done] = offset
-                }
-                group.addTask { (place, await self.describe(commit)) }
-            }
-            for await (done, offset) in group { described[done] = offset }
-            return described.compactMap { $0 }
-        }
-        return offsets.map { offset in
-            var offset = offset
-            offset.memberID =
-                owners[OwnedPartition(topic: offset.topic, partition: offset.partition)]
-            return offset
-        }
-    }
-
-    private func describe(_ commit: GroupOverview.Commit) async -> GroupOffsetDescription {
-        let (topic, number) = (commit.partition.topic, Int(commit.partition.partition))
-        var backlog: Backlog?
-        do throws(Fault) {
-            if let topics {
-                let partition = try topics.findPartition(number, of: topic)
-                backlog = try await topics.backlog(partition, commit.committed.offset)
-            }
-        } catch {
-            // Return the committed offset even if the partition cannot be read.
-            backlog = nil
-        }
-        return GroupOffsetDescription(
-            topic: topic, partition: number, committedOffset: commit.committed.offset,
-            metadata: commit.committed.metadata, commitTime: commit.committed.commitTime,
-            logStartOffset: backlog?.logStartOffset, highWatermark: backlog?.highWatermark,
-            lag: backlog?.records, lagMilliseconds: backlog?.milliseconds, memberID: nil)
     }
 
     /// Whether a committed offset belongs to the present topic of this name.

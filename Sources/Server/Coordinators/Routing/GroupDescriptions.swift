@@ -35,6 +35,9 @@ public struct GroupDescription: Sendable, Equatable {
     public var type = "classic"
     /// The group epoch of the target assignment; `nil` in a classic group.
     public var assignmentEpoch: Int32?
+    /// The partitions without a committed offset in the topics that the group reads, as if it had
+    /// committed 0 in them.
+    package var uncommitted: [GroupOffsetDescription] = []
 }
 
 /// A member of a group as users see it.

@@ -97,15 +97,22 @@ extension Partition {
 
     /// The first offset from one on whose record a reader of committed records may still get.
     ///
-    /// Steps over markers, aborted batches and the offsets that compaction has removed, with a few reads.
+    /// Steps over markers, aborted batches and the offsets that compaction has removed. A call reads
+    /// at most 16 MiB, and the next one continues there.
     package func firstVisibleOffset(from offset: Offset) async -> Offset {
-        var next = offset
-        for _ in 0..<16 {
+        let known = invisible.withLock { $0 }
+        var next = known.contains(offset) ? known.upperBound : offset
+        defer {
+            let start = known.contains(offset) ? known.lowerBound : offset
+            if next > max(start, known.upperBound) { invisible.withLock { $0 = start..<next } }
+        }
+        for step in 0..<21 {
             // A partition that cannot be read has no better answer.
             guard let snapshot = try? snapshot(),
                 next < max(snapshot.markersEnd, snapshot.cleanOffset),
                 let found = try? await readOnce(
-                    from: next, bytesMax: 16 << 10, isolation: .committed, into: BatchMemory.heap)
+                    from: next, bytesMax: 16 << (10 + min(step, 6)), isolation: .committed,
+                    into: BatchMemory.heap)
             else { break }
             var first: Offset?
             found.filtered(for: .committed).forEachBatch { batch in

@@ -27,6 +27,8 @@ public final class Partition: Sendable {
     /// Whether this server has a replica of the partition.
     package let isHere: Bool
     let inbox: Mutex<Inbox>
+    /// The latest offsets that were found to have no record for readers of committed records.
+    let invisible = Mutex(Offset.zero..<Offset.zero)
     let published: Mutex<Published>
     private let limits: Mutex<Limits>
     /// When the records arrived at the replica here; the log thread notes it.

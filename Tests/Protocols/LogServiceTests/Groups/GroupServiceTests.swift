@@ -90,11 +90,12 @@ struct GroupServiceTests {
             #expect(group.group.name == "g")
             #expect(group.group.state == "Empty")
             #expect(group.members.isEmpty)
-            #expect(group.offsets.map(\.partition.partition) == [0, 1])
+            #expect(group.offsets.map(\.partition.partition) == [0, 1, 2, 3])
+            #expect(group.offsets.map(\.hasCommittedOffset) == [true, true, false, false])
             let empty = try #require(group.offsets.first)
             #expect(empty.lagRecords == 0)
             #expect(empty.lagMs == 0)
-            let behind = try #require(group.offsets.last)
+            let behind = try #require(group.offsets.dropFirst().first)
             #expect(behind.committedOffset == 1)
             #expect(behind.logStartOffset == 0)
             #expect(behind.highWatermark == 3)
@@ -220,7 +221,8 @@ struct GroupServiceTests {
             #expect(await code([.of("many", 1)], .shift(1)) == "CW-1001")
             #expect(await code([.of("default")], .shift(1)) == "CW-1001")
             #expect(await code((0..<2000).map { .of("t\($0)") }) == "CW-1001")
-            #expect(try await describe(fixture, "g").offsets.map(\.partition.partition) == [0])
+            let committed = try await describe(fixture, "g").offsets.filter(\.hasCommittedOffset)
+            #expect(committed.map(\.partition.partition) == [0])
         }
     }
 
