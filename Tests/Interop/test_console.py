@@ -108,6 +108,14 @@ def test_a_page_fits_and_is_accessible(page, path):
         assert beyond <= 0, f"{beyond} px too wide for {width}"
 
 
+def test_the_overview_shows_errors_and_memory_by_budget(page, site):
+    page.goto("/")
+    expect(page.get_by_text("No failed requests.")).to_be_visible()
+    expect(page.get_by_text("No request waits for memory.")).to_be_visible()
+    groups = page.locator(".budgets li", has_text="memory.groups").locator("b")
+    expect(groups).to_have_text(re.compile(r"^[1-9][\d.]* ki?B of ", re.IGNORECASE))
+
+
 def test_an_open_transaction_is_shown_until_it_ends(page, site):
     name = SCRIPTS[1] + "/" + "long" * 20
     producer = confluent_kafka.Producer({"bootstrap.servers": site.kafka, "transactional.id": name})

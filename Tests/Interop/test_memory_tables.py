@@ -121,7 +121,7 @@ def test_a_new_consumer_is_told_that_abandoned_groups_fill_the_server(binary, tm
         create(servers)
         assert commit(wires, "first") == NONE
         groups = (f"abandoned-{number}" for number in itertools.count())
-        # Each coordinator of a cluster has a table of its own, so keep to the name that was refused.
+        # Each coordinator has a table of its own, so keep to the name that was refused.
         new = next(group for group in groups if commit(wires, group) != NONE)
         assert commit(wires, new) == INVALID_COMMIT_OFFSET_SIZE
         for protocol in ("classic", "consumer"):
@@ -177,7 +177,8 @@ def test_every_group_has_its_total_lag_beyond_the_rows_of_partitions(binary, tmp
             assert commit(wires, f"g{number}", PARTITIONS) == NONE
         assert [lag for server in servers
                 for lag in metric(server, "cordwood_group_total_lag_records")] == [6] * groups
-        assert max(len(metric(server, "cordwood_group_lag_records")) for server in servers) == 10_000
+        rows = [len(metric(server, "cordwood_group_lag_records")) for server in servers]
+        assert max(rows) == 10_000
 
 
 def test_commands_get_through_while_kafka_clients_hold_all_connections(make_server):
