@@ -85,9 +85,25 @@ def test_settings_may_be_nested_or_dotted_and_override_defaults():
 
 
 @pytest.mark.parametrize("memory, limit", [
-    ("1.5Gi", "1536MiB"), ("0.5Gi", "512MiB"), ("4G", "3814MiB"), ("1Ti", "1048576MiB")])
+    ("1.5Gi", "1536MiB"), ("0.5Gi", "512MiB"), ("4G", "3814MiB"), ("1Ti", "1048576MiB"),
+    (2147483648, "2048MiB"), ("2147483648", "2048MiB"), ("2097152Ki", "2048MiB"),
+    ("2e9", "1907MiB")])
 def test_the_servers_are_told_their_memory_limit(memory, limit):
     assert variables(TLS | {"resources.limits.memory": memory})["MEMORY_LIMIT"] == limit
+
+
+@pytest.mark.parametrize("replicas, evictions", [(1, 1), (2, 0), (3, 1)])
+def test_no_pod_of_two_is_evicted(replicas, evictions):
+    budget = render(TLS | {"replicas": replicas, "founders": 1})["PodDisruptionBudget", "cordwood"]
+    assert budget["spec"]["maxUnavailable"] == evictions
+
+
+def test_pods_outlive_their_endpoints_and_outside_services_get_the_traffic_policy():
+    resources = render(TLS | LOAD_BALANCER | {"external.trafficPolicy": "Local"})
+    assert [resource["spec"]["externalTrafficPolicy"] for (_, name), resource in resources.items()
+            if name.endswith("-external")] == ["Local"] * 4
+    [container] = resources["StatefulSet", "cordwood"]["spec"]["template"]["spec"]["containers"]
+    assert container["lifecycle"] == {"preStop": {"sleep": {"seconds": 5}}}
 
 
 def test_passwords_inside_do_not_open_the_outside_ports_to_them():

@@ -66,6 +66,8 @@ external:
   enabled: false
   # LoadBalancer or NodePort.
   type: LoadBalancer
+  # The Services' externalTrafficPolicy. With Local, servers see the addresses of clients.
+  trafficPolicy: ""
   # certificate, or password for SCRAM.
   authentication: certificate
   # LoadBalancer: servers advertise POD.DOMAIN:9094.

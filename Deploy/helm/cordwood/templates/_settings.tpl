@@ -58,9 +58,10 @@ tls.grpc.client_auth: required
 
 {{/* The settings that the value `settings` may override. */}}
 {{- define "cordwood.defaultSettings" -}}
-{{- $memory := .Values.resources.limits.memory -}}
-{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
-{{- $bytes := mulf (regexFind "[0-9.]+" $memory) (get $units (regexFind "[MGT]i?" $memory)) -}}
+{{- $memory := toString .Values.resources.limits.memory -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
+{{- $unit := regexFind "[kKMGT]i?$" $memory -}}
+{{- $bytes := mulf (trimSuffix $unit $memory) (get $units $unit) -}}
 memory.limit: {{ divf $bytes $units.Mi | int }}MiB
 cluster.name: {{ print (include "cordwood.name" .) "." .Release.Namespace | trunc 64 }}
 node.rack: $(POD_ZONE)

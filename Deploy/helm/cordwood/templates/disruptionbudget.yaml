@@ -4,7 +4,8 @@ metadata:
   name: {{ include "cordwood.name" . }}
   {{- include "cordwood.metadata" . | nindent 2 }}
 spec:
-  maxUnavailable: 1
+  # Two servers need each other.
+  maxUnavailable: {{ eq (int .Values.replicas) 2 | ternary 0 1 }}
   selector:
     matchLabels:
       {{- include "cordwood.selector" . | nindent 6 }}

@@ -16,6 +16,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ $external.type }}
+  {{- with $external.trafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   {{- with $external.sourceRanges }}
   loadBalancerSourceRanges:
     {{- toYaml . | nindent 4 }}

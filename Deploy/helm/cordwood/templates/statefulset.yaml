@@ -97,6 +97,11 @@ spec:
             {{- if .Values.external.enabled }}
             - {name: external, containerPort: 9094}
             {{- end }}
+          {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
+          lifecycle:
+            # Services send new connections until the removal of the endpoint has spread.
+            preStop: {sleep: {seconds: 5}}
+          {{- end }}
           livenessProbe:
             httpGet: {path: /livez, port: admin, scheme: {{ $scheme }}}
             initialDelaySeconds: 10
