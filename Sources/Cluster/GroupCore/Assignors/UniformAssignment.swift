@@ -6,7 +6,8 @@ internal import Bytes
 ///
 /// It keeps valid ownership, gives each free partition to the least loaded subscriber, and then moves
 /// partitions while that narrows a difference of two or more. Each move lowers the sum of the squared
-/// loads, so the run ends.
+/// loads, so the run ends. A member gives up the topic of which it has the most compared with the recipient,
+/// which spreads each topic without any further move.
 struct UniformAssignment {
     private struct Partition {
         var topic: Int
@@ -20,6 +21,9 @@ struct UniformAssignment {
         var position = 0
     }
 
+    /// The most partitions that are compared for one move.
+    private static let choicesMax = 16
+
     private let topics: [GroupTopic]
     /// The members of each topic, ascending.
     private let subscribers: [[Int32]]
@@ -27,6 +31,10 @@ struct UniformAssignment {
     /// The partitions of each member; those that it had before come first, and move last.
     private var owned: [[Partition]] = []
     private var loads: [Int] = []
+    /// The number of partitions at the beginning of each list that the member had before.
+    private var keptCounts: [Int] = []
+    /// The number of each member's partitions by topic; empty until partitions have to move.
+    private var counts: [[Int: Int]] = []
 
     init(_ topics: [GroupTopic], subscribers: [[Int32]]) {
         self.topics = topics
@@ -38,6 +46,7 @@ struct UniformAssignment {
         owned = members.map { _ in [] }
         loads = members.map { _ in 0 }
         let isKept = keepOwnership(of: members)
+        keptCounts = loads
         // Topics with few subscribers have the least choice, so they choose first.
         for topic in topics.indices.sorted(by: { subscribers[$0].count < subscribers[$1].count }) {
             for number in isKept[topic].indices where !isKept[topic][number] {
@@ -45,7 +54,10 @@ struct UniformAssignment {
                 give(Partition(topic: topic, number: Int32(number)), to: member)
             }
         }
-        while balance() {}
+        if loads.max() ?? 0 > (loads.min() ?? 0) + 1 {
+            interleaveTopics()
+            while balance() {}
+        }
         return owned.map { partitions in
             partitions.map { GroupPartition(topicID: topics[$0.topic].id, partition: $0.number) }
                 .sorted()
@@ -62,8 +74,7 @@ struct UniformAssignment {
                 guard let topic = indexes[partition.topicID],
                     isKept[topic].indices.contains(number), !isKept[topic][number]
                 else { continue }
-                let place = subscribers[topic].partitionPoint { $0 < Int32(member) }
-                guard subscribers[topic][place...].first == Int32(member) else { continue }
+                guard isSubscribed(member, to: topic) else { continue }
                 isKept[topic][number] = true
                 give(Partition(topic: topic, number: partition.partition), to: member)
             }
@@ -74,6 +85,50 @@ struct UniformAssignment {
     private mutating func give(_ partition: Partition, to member: Int) {
         owned[member].append(partition)
         loads[member] += 1
+    }
+
+    /// Orders the kept partitions so that each part of a list has its topics in proportion.
+    private mutating func interleaveTopics() {
+        counts = owned.map { _ in [:] }
+        for member in owned.indices {
+            let ranked = owned[member].map { partition in
+                counts[member][partition.topic, default: 0] += 1
+                return (rank: counts[member][partition.topic, default: 0], partition: partition)
+            }
+            let kept = ranked[..<keptCounts[member]].map { rank, partition in
+                let count = counts[member][partition.topic, default: 1]
+                return (position: (Double(rank) - 0.5) / Double(count), partition: partition)
+            }.sorted { $0.position < $1.position }
+            owned[member].replaceSubrange(..<kept.count, with: kept.map(\.partition))
+        }
+    }
+
+    /// Moves the partition at a place in the donor's list, or a better one shortly before it.
+    private mutating func move(near place: Int, from donor: Int, to recipient: Int) {
+        func surplus(_ place: Int) -> Int {
+            let topic = owned[donor][place].topic
+            return counts[donor][topic, default: 0] - counts[recipient][topic, default: 0]
+        }
+        // A partition that the donor had before would be a further move.
+        let first = max(place - Self.choicesMax, place < keptCounts[donor] ? 0 : keptCounts[donor])
+        var best = place
+        for other in (first..<place).reversed()
+        where surplus(other) > surplus(best)
+            && isSubscribed(recipient, to: owned[donor][other].topic)
+        {
+            best = other
+        }
+        let partition = owned[donor].remove(at: best)
+        if best < keptCounts[donor] { keptCounts[donor] -= 1 }
+        loads[donor] -= 1
+        counts[donor][partition.topic, default: 0] -= 1
+        counts[recipient][partition.topic, default: 0] += 1
+        give(partition, to: recipient)
+    }
+
+    private func isSubscribed(_ member: Int, to topic: Int) -> Bool {
+        let place = subscribers[topic].partitionPoint { $0 < Int32(member) }
+        return subscribers[topic][place...].first == Int32(member)
     }
 
     /// Moves partitions, always from the most loaded member that can give one; `false` if none moved.
@@ -96,9 +151,7 @@ struct UniformAssignment {
                         skipped[donor] += 1
                         continue
                     }
-                    owned[donor].swapAt(place, load - 1)
-                    give(owned[donor].removeLast(), to: recipient)
-                    loads[donor] -= 1
+                    move(near: place, from: donor, to: recipient)
                     membersByLoad[load - 1].append(donor)
                     membersByLoad[loads[recipient]].append(recipient)
                     hasMoved = true

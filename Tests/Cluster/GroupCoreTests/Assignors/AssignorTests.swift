@@ -68,6 +68,22 @@ struct AssignorTests {
         }
     }
 
+    @Test("spread each topic over the members that join", arguments: [[12, 12], [24, 6, 36]])
+    func spread(counts: [Int]) {
+        let topics = Self.topics(counts)
+        var members: [[GroupPartition]] = []
+        for count in 1...12 {
+            members = Assignor.uniform.assign(
+                topics,
+                to: (members + [[]]).map { .init(topics: Array(counts.indices), current: $0) })
+            for topic in topics {
+                let shares = members.map { $0.count { $0.topicID == topic.id } }
+                #expect(
+                    (shares.max() ?? 0) - (shares.min() ?? 0) <= (count == 2 ? 0 : 2), "\(shares)")
+            }
+        }
+    }
+
     @Test("align the ranges of topics with the same size")
     func ranges() {
         let result = Assignor.range.assign(

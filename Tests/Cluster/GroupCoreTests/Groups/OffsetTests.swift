@@ -212,6 +212,19 @@ struct OffsetTests {
         #expect(Driver(replaying: driver.log).core.groupCount == 0)
     }
 
+    @Test("the offsets of a topic that a group has left expire", arguments: ["t", "other"])
+    func leftTopic(subscribed: String) {
+        var driver = Driver { $0.offsetRetention = 3_600_000 }
+        let members = driver.stableGroup(1, topics: [subscribed])
+        driver.commit(as: members[0], 1, to: 1)
+        for step in 0..<500 {
+            if step == 390 { #expect(driver.offset() == 1) }
+            driver.pass(9000)
+            #expect(driver.heartbeat(as: members[0], 1) == nil)
+        }
+        #expect(driver.offset() == (subscribed == "t" ? 1 : -1))
+    }
+
     @Test("no offset expires by a clock that is wrong", arguments: [nil, 1000 as Int64])
     func wrongClock(_ ownRetention: Int64?) {
         var driver = Driver {
