@@ -94,8 +94,8 @@ public struct Fault: Error, Sendable, Equatable, CustomStringConvertible {
     public var hint: String?
     /// The offsets that can be read, for ``ErrorCode/offsetOutOfRange``.
     public var validOffsets: Range<Int64>?
-    /// The position in its batch of the record that the fault is about, if it is about one.
-    package var recordIndex: Int?
+    /// The positions in their batch of the records that lack a key.
+    package var keylessRecords: [Int] = []
 
     /// A fault with these values.
     public init(

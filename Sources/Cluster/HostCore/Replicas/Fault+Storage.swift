@@ -19,7 +19,7 @@ extension Fault {
             self.init(.batchTooLarge, error.description)
         case .missingKey(let index):
             self.init(.invalidBatch, error.description, hint: "Give each record a key.")
-            recordIndex = index
+            keylessRecords = [index]
         case .outOfMemory:
             self.init(.overloaded, error.description)
         default:

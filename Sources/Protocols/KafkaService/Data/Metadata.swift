@@ -110,6 +110,9 @@ extension RequestHandlers {
         } catch  where error.code == .topicExists {
             // Another client has created the topic meanwhile.
             return try admin.description
+        } catch  where KafkaErrorCode(error) == .notLeaderOrFollower {
+            // Without a controller; clients expect this code only of a partition.
+            throw Fault(.topicNotFound, "topic \(name) cannot be created now: \(error.message)")
         }
     }
 

@@ -115,12 +115,12 @@ final class ProduceCall: Sendable {
         case .failure(let fault):
             row.errorCode = KafkaErrorCode(fault)
             row.errorMessage = fault.message
-            guard let index = fault.recordIndex else { return }
-            var record = ProduceResponse.BatchIndexAndErrorMessage()
-            (record.batchIndex, record.batchIndexErrorMessage) = (
-                Int32(clamping: index), fault.message
-            )
-            row.recordErrors = [record]
+            row.recordErrors = fault.keylessRecords.map { index in
+                var record = ProduceResponse.BatchIndexAndErrorMessage()
+                record.batchIndex = Int32(clamping: index)
+                record.batchIndexErrorMessage = BatchError.missingKey(at: index).description
+                return record
+            }
         }
     }
 

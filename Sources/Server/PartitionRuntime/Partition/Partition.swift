@@ -264,7 +264,7 @@ public final class Partition: Sendable {
         do throws(BatchError) {
             accepted = try accept(batch, as: part)
         } catch {
-            completion(.failure(Fault(error)))
+            completion(.failure(fault(for: error, of: batch)))
             return
         }
         let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
@@ -280,6 +280,18 @@ public final class Partition: Sendable {
             return nil
         }
         if let refusal { pending.complete(.failure(refusal)) }
+    }
+
+    /// The fault for an invalid batch, which names all its records without a key (KIP-467).
+    private func fault(for error: BatchError, of batch: BatchBuffer) -> Fault {
+        var fault = Fault(error)
+        guard case .missingKey = error else { return fault }
+        // The first of them is named in any case.
+        let all = try? disk.appendGate.run { sizeMax throws(BatchError) in
+            try BatchContent.keylessRecords(in: batch, inflatedSizeMax: sizeMax)
+        }
+        if let all { fault.keylessRecords = all }
+        return fault
     }
 
     /// The batch as it is to be stored.

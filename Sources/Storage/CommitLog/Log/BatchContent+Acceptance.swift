@@ -59,6 +59,24 @@ extension BatchContent {
         }
     }
 
+    /// The positions of the first thousand records without a key in a valid batch.
+    package static func keylessRecords(in batch: BatchBuffer, inflatedSizeMax: Int)
+        throws(BatchError) -> [Int]
+    {
+        try unsafe withRecords(
+            RecordBatch.records(of: batch.bytes), of: BatchHeader(reading: batch.bytes),
+            sizeMax: inflatedSizeMax
+        ) { records throws(BatchError) in
+            var cursor = unsafe RecordCursor(records)
+            var (found, index) = ([Int](), 0)
+            while found.count < 1000, let record = try cursor.next() {
+                if record.key == nil { found.append(index) }
+                index += 1
+            }
+            return found
+        }
+    }
+
     /// Compresses checked records, renumbering them first if their offsets are irregular.
     static func pack(
         _ records: UnsafeRawBufferPointer, isRegular: Bool, _ name: CompressionCodec

@@ -90,12 +90,25 @@ extension LogSnapshot {
         while let frame = try walk.nextBatch(), frame.endOffset <= highWatermark {
             guard frame.endOffset > start, !frame.isEmptied else { continue }
             if let best, best.frame.maxTimestamp >= frame.maxTimestamp { continue }
-            best = Candidate(
+            let candidate = Candidate(
                 frame: frame, position: walk.position - UInt64(frame.payloadLength),
                 segment: segment)
+            if try isMarker(candidate) { continue }
+            best = candidate
             if frame.maxTimestamp >= segment.maxTimestamp { break }
         }
         return best
+    }
+
+    private func isMarker(_ candidate: Candidate) throws(LogError) -> Bool {
+        guard candidate.frame.recordCount == 1, candidate.frame.baseOffset < markersEnd else {
+            return false
+        }
+        let bytes = try onDisk { () throws(FileError) in
+            try candidate.segment.store.bytes(at: candidate.position, count: BatchHeader.size)
+        }
+        guard bytes.count == BatchHeader.size else { return false }
+        return unsafe bytes.withUnsafeBytes { unsafe BatchHeader(reading: $0).attributes.isControl }
     }
 
     /// The first record with the highest timestamp among a batch's records that are not deleted.

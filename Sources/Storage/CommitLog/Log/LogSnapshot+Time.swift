@@ -8,7 +8,7 @@ extension LogSnapshot {
     /// The first record, in offset order, with a timestamp at or after `timestamp`; `nil` if all
     /// are older.
     ///
-    /// Decompresses the batch that contains it, and blocks on the disk.
+    /// The markers of transactions do not count. Decompresses the batch that contains the record, and blocks on the disk.
     ///
     /// - Parameter inflatedSizeMax: The maximum decompressed size of a batch in bytes.
     public func firstRecord(
@@ -55,8 +55,10 @@ extension LogSnapshot {
         let first = Int32(clamping: max(0, logStartOffset.distance(from: frame.baseOffset)))
         let found = try unsafe withRecords(of: frame, at: position, in: segment, inflatedSizeMax) {
             records, header throws(BatchError) in
-            try unsafe RecordBatch.firstRecord(
-                atOrAfter: timestamp, in: records, of: header, from: first)
+            header.attributes.isControl
+                ? nil
+                : try unsafe RecordBatch.firstRecord(
+                    atOrAfter: timestamp, in: records, of: header, from: first)
         }
         return found.map { (frame.baseOffset.advanced(by: Int($0.offsetDelta)), $0.timestamp) }
     }

@@ -433,7 +433,7 @@ struct ProduceFetchTests {
             _ = try await broker.createTopic(
                 "t", partitionCount: 1, settings: ["cleanup.policy": "compact"])
             var builder = BatchBuilder()
-            for key: [UInt8]? in [[1], [], nil, [2]] {
+            for key: [UInt8]? in [[1], [], nil, [2], nil] {
                 builder.append(
                     key: key, value: [0], timestamp: Timestamp(milliseconds: 1_700_000_000_000))
             }
@@ -444,7 +444,7 @@ struct ProduceFetchTests {
                     .produce, 9, Self.produce("t", sent))
                 let row = try Self.row(answer)
                 #expect(row.errorCode == .invalidRecord)
-                #expect(row.recordErrors.map(\.batchIndex) == [2])
+                #expect(row.recordErrors.map(\.batchIndex) == [2, 4])
                 #expect(row.recordErrors.first?.batchIndexErrorMessage?.contains("no key") == true)
             }
         }
