@@ -475,7 +475,9 @@ let package = Package(
         tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
         tests("Client/CordwoodTestingTests"),
         tests("Client/CertificatesTests"),
-        tests("Client/CommandsTests", ["CordwoodTesting", "LogAPI", "SwimCore", swiftProtobuf]),
+        tests(
+            "Client/CommandsTests",
+            ["CordwoodTesting", "LogAPI", "SwimCore", "TestSupport", swiftProtobuf]),
         tests("Simulation/SimulationCoreTests"),
         tests("Simulation/SimulationTests", ["TestSupport", "Bytes"]),
         tests("Simulation/ServerSimulationTests"),

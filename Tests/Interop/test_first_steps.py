@@ -39,6 +39,13 @@ def test_the_tutorial(binary, tmp_path):
         assert "default" in reader.run("cordwood topic list")
 
 
+def test_import_and_export(binary, tmp_path):
+    page = (ROOT / "docs/guides/import-export.md").read_text()
+    with Reader(page, binary, tmp_path, isolated=True) as reader:
+        reader.finish()
+        assert reader.run("cordwood consume backup --latest -f %k") == "8"
+
+
 @pytest.mark.parametrize("library", ["confluent_kafka", "kafka", "aiokafka"])
 def test_the_python_examples_for_kafka_clients(library, binary, tmp_path):
     page = (ROOT / "docs/guides/kafka-clients.md").read_text()

@@ -145,7 +145,9 @@ public struct TopicSettings: Sendable, Equatable {
         guard let definition = TopicSettingDefinition.named(name) else {
             throw Fault(
                 .unknownSetting, "unknown topic setting \(TopicName.quoted(name))",
-                hint: "use one of: " + Self.names.joined(separator: ", "))
+                hint: "use one of: "
+                    + TopicSettingDefinition.all.filter(\.hasEffect).map(\.name).joined(
+                        separator: ", "))
         }
         definition.field.write(try definition.plain(value), &self)
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArgumentParser
+internal import Bytes
 internal import Certificates
 internal import CordwoodClient
 internal import Disk
@@ -96,7 +97,7 @@ struct CertificateFolder: ParsableArguments {
         } catch let fault as Fault where fault.code == .inputUnreadable && fault.hint == nil {
             throw Fault(
                 .inputUnreadable, fault.message,
-                hint: "Create a CA with: cordwood cert ca --dir \(dir)")
+                hint: "Create a CA with: cordwood cert ca --dir \(ShellWord.quoted(dir))")
         }
     }
 

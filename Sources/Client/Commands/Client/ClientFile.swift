@@ -9,6 +9,8 @@ internal import Glibc
 internal import PosixDisk
 
 /// `client.yaml`: the user's servers, files for TLS, and login.
+///
+/// The keys at the top level are the context `default`, and those below `contexts.NAME` are further ones.
 struct ClientFile {
     typealias TLS = CordwoodClient.Configuration.TLS
 
@@ -22,7 +24,14 @@ struct ClientFile {
     private(set) var tls = TLS()
     /// The user, and the absolute path of the file with its password.
     private(set) var login = ClientLogin()
+    /// The names of the contexts below `contexts`, sorted.
+    let contexts: [String]
     private let file: SettingsFile
+    /// The beginning of the keys of the context that was read.
+    private let prefix: String
+
+    /// The name of the context at the top level.
+    static let defaultContext = "default"
 
     /// The path of the user's file; `nil` if the environment does not tell where it belongs.
     static func path(in session: Session) -> String? {
@@ -38,18 +47,40 @@ struct ClientFile {
         path(in: session).map { FileManager.default.fileExists(atPath: $0) } ?? false
     }
 
-    /// Reads the user's file; returns `nil` if there is none.
-    static func find(in session: Session) throws(Fault) -> ClientFile? {
-        guard exists(in: session), let path = path(in: session) else { return nil }
-        return try ClientFile(path: path, home: session.variable("HOME"))
+    /// Reads a context in the user's file; returns `nil` if there is no file and the context is the default.
+    static func find(in session: Session, context: String = defaultContext) throws(Fault)
+        -> ClientFile?
+    {
+        guard exists(in: session), let path = path(in: session) else {
+            guard context != defaultContext else { return nil }
+            throw unknown(context, among: [])
+        }
+        return try ClientFile(path: path, home: session.variable("HOME"), context: context)
+    }
+
+    private static func unknown(_ context: String, among contexts: [String]) -> Fault {
+        Fault(
+            .invalidUsage, "client.yaml has no context '\(context)'",
+            hint: "Use one of: " + ([defaultContext] + contexts).joined(separator: ", "))
     }
 
     /// Reads a file.
     ///
     /// - Parameter home: The directory that `~` stands for.
-    init(path: String, home: String?) throws(Fault) {
-        file = try SettingsFile(path: path, names: Self.names)
-        if let fault = file.unknownKeys.first { throw fault }
+    init(path: String, home: String?, context: String = defaultContext) throws(Fault) {
+        file = try SettingsFile(path: path, names: Self.names + ["contexts.NAME.server"])
+        contexts = Set(file.keys.compactMap { Self.context(of: $0.name) }).sorted()
+        prefix = context == Self.defaultContext ? "" : "contexts.\(context)."
+        let known = contexts.flatMap { context in Self.names.map { "contexts.\(context).\($0)" } }
+        if let fault = file.unknownKeys(among: Self.names + known).first { throw fault }
+        guard !contexts.contains(Self.defaultContext) else {
+            throw Fault(
+                .invalidValue, "\(path): the context 'default' is the top level of the file",
+                hint: "Move its keys there, or rename it.")
+        }
+        guard prefix.isEmpty || contexts.contains(context) else {
+            throw Self.unknown(context, among: contexts)
+        }
         servers = try addresses()
         tls = TLS(
             authorities: try fullPath("tls.ca", home), certificate: try fullPath("tls.cert", home),
@@ -82,6 +113,14 @@ struct ClientFile {
     }
 
     // MARK: Values
+
+    /// The context of a key below `contexts`, whose name may have dots.
+    private static func context(of key: String) -> String? {
+        guard key.hasPrefix("contexts.") else { return nil }
+        let rest = key.dropFirst("contexts.".count)
+        let name = names.first { rest.hasSuffix(".\($0)") }.map { rest.dropLast($0.count + 1) }
+        return String(name ?? rest.prefix { $0 != "." })
+    }
 
     private func addresses() throws(Fault) -> [String]? {
         guard let key = key("server") else { return nil }
@@ -131,7 +170,9 @@ struct ClientFile {
 
     /// The key with this name; `nil` if it is missing or has no value.
     private func key(_ name: String) -> SettingsFile.Key? {
-        file.keys.first { $0.name == name && !$0.isNull && $0.texts != [""] && $0.texts != [] }
+        file.keys.first {
+            $0.name == prefix + name && !$0.isNull && $0.texts != [""] && $0.texts != []
+        }
     }
 
     private func place(of name: String) -> String {
@@ -167,6 +208,11 @@ struct ClientFileChange {
         guard old?.tls != tls else {
             text = nil
             return
+        }
+        guard old?.contexts.isEmpty != false else {
+            throw Fault(
+                .invalidUsage, "\(path) has contexts, which --save would remove",
+                hint: "Omit --save, and add the certificate to a context.")
         }
         guard old == nil || replace else {
             throw Fault(

@@ -24,6 +24,14 @@ struct ClientOptions: ParsableArguments {
     var server: String?
 
     @Option(
+        help: ArgumentHelp(
+            """
+            Use this context of client.yaml, and no CORDWOOD_ variable but the password. (default: \
+            CORDWOOD_CONTEXT, else see cordwood context list)
+            """, valueName: "name"))
+    var context: String?
+
+    @Option(
         help: ArgumentHelp("Request timeout, such as 250ms, 10s or 2m.", valueName: "duration"),
         transform: DurationText.duration)
     var timeout = Duration.seconds(30)
@@ -86,6 +94,13 @@ struct ClientOptions: ParsableArguments {
     private func sources(
         in session: Session
     ) throws(Fault) -> (configuration: CordwoodClient.Configuration, login: ClientLogin) {
+        let current = context ?? CurrentContext.name(in: session)
+        var session = session
+        if context != nil {
+            session.environment = session.environment.filter {
+                !$0.key.hasPrefix("CORDWOOD_") || $0.key == "CORDWOOD_CLIENT_PASSWORD"
+            }
+        }
         var servers = (server ?? session.variable("CORDWOOD_SERVER")).map(Self.addresses)
         let options = CordwoodClient.Configuration.TLS(tlsCa, tlsCert, tlsKey)
         var tls = options
@@ -100,7 +115,9 @@ struct ClientOptions: ParsableArguments {
                 passwordFile: session.variable("CORDWOOD_CLIENT_PASSWORD_FILE"),
                 password: session.variable("CORDWOOD_CLIENT_PASSWORD")))
         let isSettled = servers.map { Self.areWithoutTLS($0) || tls.isComplete } ?? false
-        if !isSettled, let file = try ClientFile.find(in: session) {
+        if !isSettled || context != nil,
+            let file = try ClientFile.find(in: session, context: current)
+        {
             servers = servers ?? file.servers
             // The file's user would override a certificate that the command names.
             if tls.certificate == nil || login.user != nil { login.complete(with: file.login) }

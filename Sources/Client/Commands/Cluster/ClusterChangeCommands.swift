@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArgumentParser
+internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
@@ -133,7 +134,7 @@ struct ClusterRemoveCommand: Verb {
             try await Confirmation.ask(
                 "This permanently removes server \(Listing.printable(server)) from its cluster.",
                 name: server,
-                repeated: "cordwood cluster remove \(Listing.printable(server)) --yes",
+                repeated: "cordwood cluster remove \(ShellWord.quoted(server)) --yes",
                 session)
         }
         let (number, key) = try await connection.withClient(in: session) { client in

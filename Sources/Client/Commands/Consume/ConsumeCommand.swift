@@ -22,6 +22,9 @@ struct ConsumeCommand: Verb {
             or with -o raw, each value is printed unchanged and followed by a newline, so a produced \
             file is reproduced exactly.
 
+            -o jsonl keeps everything about a record, for `cordwood produce -i jsonl`. -o csv prints \
+            values that are JSON objects as rows.
+
             FORMAT (-f): \(RecordTemplate.fields)
             """))
 
@@ -31,10 +34,17 @@ struct ConsumeCommand: Verb {
     @Option(
         name: .long, parsing: .unconditional,
         help: ArgumentHelp(
-            "start, end, -10 (the last ten), an offset, @2026-01-31T10:00Z or @-15m.",
+            StartText.forms,
             valueName: "position"),
         transform: StartText.option)
     var from = StartText.position(.start)
+
+    @Option(
+        parsing: .unconditional,
+        help: ArgumentHelp(
+            "Stop before this position, in the forms of --from.", valueName: "position"),
+        transform: StartText.option)
+    var to: StartText?
 
     @Option(
         name: [.customShort("n"), .long],
@@ -52,7 +62,7 @@ struct ConsumeCommand: Verb {
     @Flag(help: "Print only the last record of each key, unless that is a tombstone.")
     var latest = false
 
-    @Option(help: "With --latest, a key to print; may be repeated. (default: all)")
+    @Option(help: "Print only the records with this key; may be repeated.")
     var key: [String] = []
 
     @Option(
@@ -77,12 +87,17 @@ struct ConsumeCommand: Verb {
                 .invalidUsage, "--latest cannot be combined with --from or --follow",
                 hint: "Remove --from and --follow.")
         }
+        if to != nil, latest || follow {
+            throw Fault(
+                .invalidUsage, "--to cannot be combined with --latest or --follow",
+                hint: "Remove one of them.")
+        }
         if latest, isolation != .committed {
             throw Fault(
                 .invalidUsage, "--latest reads only committed records", hint: "Remove --isolation.")
         }
-        if !latest, !key.isEmpty || memory != nil {
-            throw Fault(.invalidUsage, "--key and --memory require --latest", hint: "Add --latest.")
+        if !latest, memory != nil {
+            throw Fault(.invalidUsage, "--memory requires --latest", hint: "Add --latest.")
         }
         _ = try format.form(isTerminal: false)
     }
@@ -93,9 +108,10 @@ struct ConsumeCommand: Verb {
         do {
             try await connection.withClient(in: session) { client in
                 if latest { return try await printLatest(of: client, &run) }
+                let (partitions, now) = (partition.isEmpty ? nil : partition, session.now())
                 try await client.withConsumer(
-                    topic, partitions: partition.isEmpty ? nil : partition,
-                    from: from.position(now: session.now()), follow: follow,
+                    topic, partitions: partitions, from: from.position(now: now),
+                    before: follow ? nil : to?.position(now: now) ?? .end,
                     isolation: isolation == .committed ? .committed : .uncommitted
                 ) { consumer in
                     try await print(consumer, &run)
@@ -118,26 +134,28 @@ struct ConsumeCommand: Verb {
         let session: Session
         var remaining: Int
         var recordCount = 0
+        /// The records that were read, with those of other keys.
+        var readCount = 0
         var buffer: [UInt8] = []
         let began = ContinuousClock.now
     }
 
     private func print(_ consumer: Consumer, _ run: inout Run) async throws {
         run.buffer += run.printer.opening.utf8
+        let keys = Set(key.map { Array($0.utf8) })
         for try await batch in consumer.batches {
             let place = RecordPlace(topic: batch.topic, partition: batch.partition)
-            for record in batch.records.prefix(run.remaining) {
-                run.printer.append(record, from: place, to: &run.buffer)
-                run.recordCount += 1
-                run.remaining -= 1
-                if run.buffer.count >= Self.pieceBytes { try await flush(&run) }
+            for record in batch.records where run.remaining > 0 {
+                guard keys.isEmpty || record.key.map(keys.contains) == true else { continue }
+                try await print(record, from: place, &run)
             }
+            run.readCount += batch.records.count
             if run.remaining == 0 { break }
             if follow || run.session.output.isTerminal { try await flush(&run) }
             if run.session.output.isFile, !follow {
                 run.session.console.show(
                     ProgressLine(
-                        done: run.recordCount, total: nil, unit: .records,
+                        done: run.readCount, total: nil, unit: .records,
                         elapsed: .now - run.began))
             }
         }
@@ -155,12 +173,21 @@ struct ConsumeCommand: Verb {
         run.buffer += run.printer.opening.utf8
         for found in records.prefix(run.remaining) {
             let place = RecordPlace(topic: topic, partition: found.partition)
-            run.printer.append(found.record, from: place, to: &run.buffer)
-            run.recordCount += 1
-            if run.buffer.count >= Self.pieceBytes { try await flush(&run) }
+            try await print(found.record, from: place, &run)
         }
         run.buffer += run.printer.closing.utf8
         try await flush(&run)
+    }
+
+    private func print(_ record: Record, from place: RecordPlace, _ run: inout Run) async throws {
+        do {
+            try run.printer.append(record, from: place, to: &run.buffer)
+        } catch {
+            try await flush(&run)
+            throw error
+        }
+        (run.recordCount, run.remaining) = (run.recordCount + 1, run.remaining - 1)
+        if run.buffer.count >= Self.pieceBytes { try await flush(&run) }
     }
 
     private func flush(_ run: inout Run) async throws {

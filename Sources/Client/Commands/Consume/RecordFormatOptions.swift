@@ -19,9 +19,17 @@ struct RecordFormatOptions: ParsableArguments, Sendable {
     @Option(
         name: [.short, .customLong("output")],
         help: ArgumentHelp(
-            "raw, table, json or jsonl. (default: table on a terminal, raw elsewhere)",
+            "raw, table, json, jsonl or csv. (default: table on a terminal, raw elsewhere)",
             valueName: "format"))
     var output: RecordOutput?
+
+    @Option(
+        help: ArgumentHelp(
+            "With -o csv, the members of the values to print, such as id,name. (default: those of the first record)",
+            valueName: "names"))
+    var columns: String?
+
+    @OptionGroup var csv: CSVOptions
 
     /// The format for the records; throws for contradictory options.
     func form(isTerminal: Bool) throws(Fault) -> RecordPrinter.Form {
@@ -33,14 +41,37 @@ struct RecordFormatOptions: ParsableArguments, Sendable {
         if let output, output != .raw, delimiter != nil {
             throw Fault(.invalidUsage, "--delimiter requires -o raw", hint: "Remove one of them.")
         }
-        if let format { return .template(try RecordTemplate(format)) }
+        if output != .csv, csv.isUsed || columns != nil {
+            throw Fault(
+                .invalidUsage, "--columns, --key-column and --separator require -o csv",
+                hint: "Add -o csv.")
+        }
+        if let format { return .template(try Self.template(format)) }
         let isRaw = !isTerminal || delimiter != nil
         switch output ?? (isRaw ? .raw : .table) {
         case .raw: return .raw(delimiter: try EscapedText.bytes(delimiter ?? "\n"))
         case .table: return .table
         case .json: return .json
         case .jsonl: return .jsonl
+        case .csv:
+            var names = columns?.split(separator: ",").map(String.init)
+            if let key = csv.keyColumn, names?.contains(key) == false { names?.insert(key, at: 0) }
+            return .csv(
+                CSVWriter(
+                    columns: names, keyColumn: csv.keyColumn,
+                    separator: csv.separator ?? UInt8(ascii: ",")))
         }
+    }
+
+    private static func template(_ text: String) throws(Fault) -> RecordTemplate {
+        let template = try RecordTemplate(text)
+        guard template.hasFields else {
+            throw Fault(
+                .invalidUsage, "the format '\(text)' has no field",
+                hint: RecordOutput(rawValue: text) == nil
+                    ? RecordTemplate.fields : "Use -o \(text).")
+        }
+        return template
     }
 }
 
@@ -50,4 +81,5 @@ enum RecordOutput: String, Sendable, CaseIterable, ExpressibleByArgument {
     case table
     case json
     case jsonl
+    case csv
 }

@@ -151,6 +151,7 @@ struct DebugRepairCommand: Verb {
             This discards the damaged data in \
             \(places.compactMap(\.self).joined(separator: " and ")).
             """,
-            name: "repair", repeated: "cordwood debug repair \(directory) --yes", session)
+            name: "repair", repeated: "cordwood debug repair \(ShellWord.quoted(directory)) --yes",
+            session)
     }
 }

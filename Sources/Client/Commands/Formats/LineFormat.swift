@@ -8,21 +8,16 @@ struct LineFormat: Sendable, Equatable {
     /// The fields of a line.
     struct Parts: Equatable {
         var key: [UInt8]?
-        var value: [UInt8] = []
+        var value: [UInt8]?
         var headers: [Record.Header] = []
         var partition: Int?
         var timestamp = Timestamp.none
     }
 
-    /// The reason why a line does not match the format.
-    struct Mismatch: Error, Equatable {
-        var reason: String
-    }
-
     /// The bytes that end a record.
     let delimiter: [UInt8]
     /// Each field with the separator after it; the last field extends to the end of the line.
-    private let fields: [(field: RecordTemplate.Field, end: [UInt8])]
+    private let fields: [(field: RecordTemplate.Field, encoding: ByteEncoding?, end: [UInt8])]
     /// The literal bytes before the first field.
     private let opening: [UInt8]
 
@@ -31,27 +26,22 @@ struct LineFormat: Sendable, Equatable {
             && left.fields.elementsEqual(right.fields) { $0 == $1 }
     }
 
-    /// Whether a line consists only of the value.
-    var isValueOnly: Bool {
-        opening.isEmpty && fields.count == 1 && fields[0].field == .value
-    }
-
     /// Whether lines contain keys.
     var hasKey: Bool { fields.contains { $0.field == .key } }
     /// Whether lines contain partitions.
     var hasPartition: Bool { fields.contains { $0.field == .partition } }
 
-    /// Creates the format of lines that are plain values.
-    init(delimiter: [UInt8]) {
+    /// Creates the format of lines that are plain values, or the keys of tombstones.
+    init(delimiter: [UInt8], isTombstone: Bool = false) {
         self.delimiter = delimiter
-        fields = [(.value, [])]
+        fields = [(isTombstone ? .key : .value, nil, [])]
         opening = []
     }
 
     /// Parses a format.
     ///
     /// Literal bytes at the end are the delimiter between records; the default is a newline.
-    init(_ text: String) throws(Fault) {
+    init(_ text: String, isTombstone: Bool = false) throws(Fault) {
         var pieces = try RecordTemplate(text).pieces
         if case .literal(let bytes)? = pieces.last {
             delimiter = bytes
@@ -65,25 +55,25 @@ struct LineFormat: Sendable, Equatable {
         } else {
             opening = []
         }
-        var fields: [(field: RecordTemplate.Field, end: [UInt8])] = []
+        var fields: [(field: RecordTemplate.Field, encoding: ByteEncoding?, end: [UInt8])] = []
         for piece in pieces {
             switch piece {
             case .literal(let bytes): fields[fields.count - 1].end = bytes
-            case .field(let field):
+            case .field(let field, let encoding):
                 if let last = fields.last, last.end.isEmpty {
                     throw Fault(
                         .invalidUsage,
                         "missing separator between %\(last.field.rawValue) and %\(field.rawValue)",
                         hint: #"Put a separator between fields, such as '%k\t%v\n'."#)
                 }
-                fields.append((field, []))
+                fields.append((field, encoding, []))
             }
         }
-        try Self.check(fields.map(\.field))
+        try Self.check(fields.map(\.field), isTombstone: isTombstone)
         self.fields = fields
     }
 
-    private static func check(_ fields: [RecordTemplate.Field]) throws(Fault) {
+    private static func check(_ fields: [RecordTemplate.Field], isTombstone: Bool) throws(Fault) {
         let readable: [RecordTemplate.Field] = [
             .key, .value, .headers, .partition, .milliseconds, .time,
         ]
@@ -99,32 +89,37 @@ struct LineFormat: Sendable, Equatable {
                     hint: "Use each field only once.")
             }
         }
-        guard fields.contains(.value) else {
+        if isTombstone, fields.contains(.value) || !fields.contains(.key) {
+            throw Fault(
+                .invalidUsage, "the format of tombstones needs a key and no value",
+                hint: #"For example: '%k{hex}\n'."#)
+        }
+        guard fields.contains(.value) || isTombstone else {
             throw Fault(
                 .invalidUsage, "the format has no value field",
-                hint: #"Add %v for the value, as in '%k\t%v\n'."#)
+                hint: #"Add %v for the value, as in '%k\t%v\n', or use -i jsonl or -i csv."#)
         }
     }
 
     /// Parses a line without its delimiter.
-    func parts(of line: [UInt8]) throws(Mismatch) -> Parts {
+    func parts(of line: [UInt8]) throws(BadInput) -> Parts {
         var parts = Parts()
         guard line.starts(with: opening) else {
-            throw Mismatch(reason: "it does not begin with '\(Self.text(opening))'")
+            throw BadInput("it does not begin with '\(Self.text(opening))'")
         }
         var rest = line[opening.count...]
-        for (field, end) in fields {
+        for (field, encoding, end) in fields {
             var content = rest
             if end.isEmpty {
                 rest = []
             } else {
                 guard let position = Self.position(of: end, in: rest) else {
-                    throw Mismatch(
-                        reason: "missing '\(Self.text(end))' after %\(field.rawValue)")
+                    throw BadInput("missing '\(Self.text(end))' after %\(field.rawValue)")
                 }
                 content = rest[..<position]
                 rest = rest[(position + end.count)...]
             }
+            if let encoding { content = try encoding.decode(content)[...] }
             try Self.take(content, as: field, into: &parts)
         }
         return parts
@@ -132,7 +127,7 @@ struct LineFormat: Sendable, Equatable {
 
     private static func take(
         _ content: ArraySlice<UInt8>, as field: RecordTemplate.Field, into parts: inout Parts
-    ) throws(Mismatch) {
+    ) throws(BadInput) {
         let text = { String(decoding: content, as: UTF8.self) }
         switch field {
         case .key: parts.key = Array(content)
@@ -140,19 +135,19 @@ struct LineFormat: Sendable, Equatable {
         case .headers: parts.headers = try headers(in: content)
         case .partition:
             guard let number = Int(text()), number >= 0 else {
-                throw Mismatch(reason: "invalid partition '\(text())'")
+                throw BadInput("invalid partition '\(text())'")
             }
             parts.partition = number
         case .milliseconds:
             guard let number = Int64(text()) else {
-                throw Mismatch(reason: "invalid timestamp '\(text())': expected milliseconds")
+                throw BadInput("invalid timestamp '\(text())': expected milliseconds")
             }
             parts.timestamp = Timestamp(milliseconds: number)
         case .time:
             let isNone = text() == RecordTemplate.noTime
             guard let time = isNone ? Timestamp.none : Timestamp(text: text()) else {
-                throw Mismatch(
-                    reason: "invalid timestamp '\(text())': expected the form 2026-01-31T10:00:00Z")
+                throw BadInput(
+                    "invalid timestamp '\(text())': expected the form 2026-01-31T10:00:00Z")
             }
             parts.timestamp = time
         // Rejected when the format was parsed.
@@ -163,12 +158,11 @@ struct LineFormat: Sendable, Equatable {
     /// Parses headers such as `a=1,b=2`.
     private static func headers(
         in content: ArraySlice<UInt8>
-    ) throws(Mismatch) -> [Record.Header] {
+    ) throws(BadInput) -> [Record.Header] {
         var headers: [Record.Header] = []
         for pair in content.split(separator: UInt8(ascii: ",")) {
             guard let equals = pair.firstIndex(of: UInt8(ascii: "=")) else {
-                throw Mismatch(
-                    reason: "the header '\(String(decoding: pair, as: UTF8.self))' has no =")
+                throw BadInput("the header '\(String(decoding: pair, as: UTF8.self))' has no =")
             }
             let name = String(decoding: pair[..<equals], as: UTF8.self)
             headers.append(.init(name, Array(pair[(equals + 1)...])))

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
 internal import CordwoodClient
 internal import Faults
-internal import Foundation
 
 /// The partition that a record was read from.
 struct RecordPlace {
@@ -23,6 +21,8 @@ struct RecordPrinter: Sendable {
         case json
         /// One JSON object per line.
         case jsonl
+        /// A header, and a row for each record.
+        case csv(CSVWriter)
         /// A custom format.
         case template(RecordTemplate)
     }
@@ -32,7 +32,7 @@ struct RecordPrinter: Sendable {
     /// With it `consume` reproduces the file exactly.
     static let unterminatedHeader = "cordwood.unterminated"
 
-    let form: Form
+    private var form: Form
     private var printed = 0
 
     init(_ form: Form) { self.form = form }
@@ -46,8 +46,10 @@ struct RecordPrinter: Sendable {
         return printed == 0 ? "]\n" : "\n]\n"
     }
 
-    /// Appends a record.
-    mutating func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8]) {
+    /// Appends a record; throws if the format cannot hold it.
+    mutating func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8])
+        throws(Fault)
+    {
         switch form {
         case .raw(let delimiter):
             if let value = record.value { bytes.append(contentsOf: value) }
@@ -61,6 +63,16 @@ struct RecordPrinter: Sendable {
         case .jsonl:
             RecordJSON.append(record, from: place, to: &bytes)
             bytes.append(0x0a)
+        case .csv(var writer):
+            do {
+                try writer.append(record, to: &bytes)
+            } catch {
+                throw Fault(
+                    .outputFailed,
+                    "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue) cannot be written as CSV: \(error.reason)",
+                    hint: error.hint ?? "Use -o jsonl.")
+            }
+            form = .csv(writer)
         case .template(let template): append(record, place, template, to: &bytes)
         }
         printed += 1
@@ -83,7 +95,9 @@ struct RecordPrinter: Sendable {
         for piece in template.pieces {
             switch piece {
             case .literal(let literal): bytes += literal
-            case .field(let field): append(field, of: record, place, to: &bytes)
+            case .field(let field, nil): append(field, of: record, place, to: &bytes)
+            case .field(let field, let encoding?):
+                bytes += encoding.encode((field == .key ? record.key : record.value) ?? []).utf8
             }
         }
     }
@@ -121,34 +135,5 @@ extension Record {
     }
 
     /// The timestamp as text; `nil` for a record without one.
-    fileprivate var timeText: String? { timestamp == .none ? nil : timestamp.text }
-}
-
-/// A record as a JSON object.
-enum RecordJSON {
-    /// Appends a record as a JSON object.
-    ///
-    /// Keys and values that are not UTF-8 are written as base64, under another name.
-    static func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8]) {
-        let members: [JSON.Member] = [
-            .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
-            .init("offset", .number(record.offset.rawValue)),
-            .init("timestamp", record.timeText.map(JSON.string) ?? .null),
-            .init("timestamp_ms", .number(record.timestamp.rawValue)),
-            content("key", record.key), content("value", record.value),
-            .init("headers", .array(record.headers.map(header))),
-        ]
-        JSON.object(members).append(to: &bytes)
-    }
-
-    private static func header(_ header: Record.Header) -> JSON {
-        .object([.init("name", .string(header.name)), content("value", header.value)])
-    }
-
-    /// Bytes as a string, or as base64 under another name if they are not UTF-8.
-    static func content(_ name: String, _ bytes: [UInt8]?) -> JSON.Member {
-        guard let bytes else { return .init(name, .null) }
-        if let text = String(validating: bytes, as: UTF8.self) { return .init(name, .string(text)) }
-        return .init("\(name)_base64", .string(Data(bytes).base64EncodedString()))
-    }
+    var timeText: String? { timestamp == .none ? nil : timestamp.text }
 }

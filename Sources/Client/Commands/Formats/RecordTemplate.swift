@@ -21,10 +21,12 @@ struct RecordTemplate: Equatable, Sendable {
     /// An element of a format.
     enum Piece: Equatable, Sendable {
         case literal([UInt8])
-        case field(Field)
+        case field(Field, ByteEncoding?)
     }
 
     var pieces: [Piece] = []
+
+    var hasFields: Bool { pieces.contains { if case .field = $0 { true } else { false } } }
 
     /// The text for a missing timestamp.
     static let noTime = "-"
@@ -54,7 +56,16 @@ struct RecordTemplate: Equatable, Sendable {
                 throw Fault(.invalidUsage, "unknown field %\(letter)", hint: Self.fields)
             }
             try flush(&literal)
-            pieces.append(.field(field))
+            let encoding = ByteEncoding.allCases.first { rest.starts(with: "{\($0.rawValue)}") }
+            if let encoding {
+                guard field == .key || field == .value else {
+                    throw Fault(
+                        .invalidUsage, "only keys and values can be \(encoding.rawValue)",
+                        hint: Self.fields)
+                }
+                rest.removeFirst(encoding.rawValue.count + 2)
+            }
+            pieces.append(.field(field, encoding))
         }
         try flush(&literal)
     }
@@ -68,5 +79,6 @@ struct RecordTemplate: Equatable, Sendable {
     /// The help text for the fields.
     static let fields =
         "%t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %T time in ms, "
-        + "%d time, %K and %S sizes of key and value, %% percent."
+        + "%d time, %K and %S sizes of key and value, %% percent. %k and %v may be followed by "
+        + "{base64} or {hex}."
 }

@@ -4,12 +4,19 @@ internal import Agent
 internal import CordwoodClient
 internal import Faults
 
-/// A start position as typed: `start`, `end`, `-10`, `1234`, `@2026-01-31T10:00Z`, `@-15m`.
+/// A start position as typed: `start`, `end`, `-10`, `1234`, `@2026-01-31T10:00Z`, `@-15m`,
+/// `@1769853600000`.
 enum StartText: Sendable, Equatable {
     /// A position that does not depend on the current time.
     case position(StartPosition)
     /// This many milliseconds ago.
     case ago(milliseconds: Int64)
+
+    /// The forms of a position, for help texts.
+    static let forms = """
+        start, end, an offset, -10 (the last ten of each partition), or a time: @2026-01-31T10:00 (UTC \
+        unless it has a zone), @-15m or @MILLISECONDS.
+        """
 
     /// Parses a position.
     init(_ text: String) throws(Fault) {
@@ -23,6 +30,10 @@ enum StartText: Sendable, Equatable {
                 self = .ago(milliseconds: milliseconds)
             } else if let time = Timestamp(text: String(text.dropFirst())) {
                 self = .position(.timestamp(time))
+            } else if let milliseconds = Int64(text.dropFirst()),
+                text.dropFirst().first?.isNumber == true
+            {
+                self = .position(.timestamp(Timestamp(milliseconds: milliseconds)))
             } else {
                 throw Self.refusal(text)
             }
@@ -53,6 +64,6 @@ enum StartText: Sendable, Equatable {
     private static func refusal(_ text: String) -> Fault {
         Fault(
             .invalidUsage, "invalid position '\(text)'",
-            hint: "start, end, -10 (the last ten), 1234 (an offset), @2026-01-31T10:00Z or @-15m")
+            hint: forms)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArgumentParser
+internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
@@ -116,9 +117,11 @@ struct GroupDeleteCommand: Verb {
 
     private func confirm(_ question: String, _ session: Session) async throws {
         guard !yes else { return }
-        let words = ["cordwood group delete", group] + topic.map { "--topic \($0)" } + ["--yes"]
+        let words =
+            ["cordwood", "group", "delete", group] + topic.flatMap { ["--topic", $0] } + ["--yes"]
         try await Confirmation.ask(
-            question, name: group, repeated: words.joined(separator: " "), session)
+            question, name: group, repeated: words.map(ShellWord.quoted).joined(separator: " "),
+            session)
     }
 }
 

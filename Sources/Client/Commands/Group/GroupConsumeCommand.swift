@@ -117,7 +117,7 @@ struct GroupConsumeCommand: Verb {
                 let place = RecordPlace(topic: batch.topic, partition: batch.partition)
                 let records = batch.records.prefix(remaining)
                 var bytes: [UInt8] = []
-                for record in records { printer.append(record, from: place, to: &bytes) }
+                for record in records { try printer.append(record, from: place, to: &bytes) }
                 try await session.output.write(bytes)
                 remaining -= records.count
                 if remaining == 0, let last = records.last {

@@ -24,7 +24,7 @@ struct GroupResetCommand: Verb {
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "start, end, -10 (the last ten), an offset, @2026-01-31T10:00Z or @-15m.",
+            StartText.forms,
             valueName: "position"),
         transform: StartText.option)
     var to: StartText?
@@ -78,14 +78,21 @@ struct GroupResetCommand: Verb {
             let planned = try await client.resetOffsets(
                 of: group, topics: topics, to: target, dryRun: true)
             guard !dryRun, !planned.isEmpty else { return planned }
+            let isNew = try await !exists(client)
             if !yes {
                 let count = HumanText.noun(planned.count, "partition")
                 try await Confirmation.ask(
-                    "This resets the offsets of \(group) in \(count).", name: group,
-                    repeated: "the same command with --yes, or with --dry-run for a preview",
+                    isNew
+                        ? "The group \(group) does not exist. This creates it, with offsets in \(count)."
+                        : "This resets the offsets of \(group) in \(count).", name: group,
+                    repeated: isNew
+                        ? "The group does not exist; --yes would create it. See cordwood group list."
+                        : "the same command with --yes, or with --dry-run for a preview",
                     session)
             }
-            return try await client.resetOffsets(of: group, topics: topics, to: target)
+            let resets = try await client.resetOffsets(of: group, topics: topics, to: target)
+            if isNew { session.console.say("created the group \(group), which did not exist") }
+            return resets
         }
         try await session.output.write(
             Listing(resets.map { GroupRows.fields(of: $0) }).text(as: output.format))
@@ -93,6 +100,15 @@ struct GroupResetCommand: Verb {
             session.console.say("\(group) has no committed offsets; specify a topic with --topic")
         } else if dryRun {
             session.console.say("dry run: nothing was changed")
+        }
+    }
+
+    private func exists(_ client: CordwoodClient) async throws -> Bool {
+        do {
+            _ = try await client.describeGroup(group)
+            return true
+        } catch  where error.code == .groupNotFound {
+            return false
         }
     }
 

@@ -75,6 +75,7 @@ enum CommandReference {
             | `CORDWOOD_CLIENT_USER` | the user that these commands authenticate as |
             | `CORDWOOD_CLIENT_PASSWORD_FILE` | a file with the password of that user |
             | `CORDWOOD_CLIENT_PASSWORD` | the password itself, if no file is specified |
+            | `CORDWOOD_CONTEXT` | the context in `client.yaml` |
             | `CORDWOOD_CONFIG` | the configuration file of `serve` and `config` |
             | `CORDWOOD_…` | any [setting](settings.md) of a server, such as `CORDWOOD_DATA_DIR` |
             | `XDG_CONFIG_HOME` | the directory of `cordwood/client.yaml`; `~/.config` by default |
@@ -142,6 +143,17 @@ enum CommandReference {
         Options override variables, which override the file. A certificate and its key are
         always taken from the same source. The file's user is ignored if an option or a variable
         specifies a certificate. Paths are relative to the file.
+
+        For several clusters, put these keys below `contexts.NAME`. `cordwood context use NAME`,
+        `CORDWOOD_CONTEXT` or `--context` selects a context; it inherits nothing from the top level,
+        which is the context `default`.
+
+        ```yaml
+        contexts:
+          production:
+            server: db1.example.org:8400
+            tls: {ca: production/ca.pem}
+        ```
         """
 
     /// All commands that the help shows, each after its parent.

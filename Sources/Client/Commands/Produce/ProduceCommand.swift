@@ -20,6 +20,9 @@ struct ProduceCommand: Verb {
             \(RecordPrinter.unterminatedHeader)). Order is preserved only within a partition; use \
             -p 0 to keep a file's lines in order.
 
+            -i jsonl reads the output of `cordwood consume -o jsonl`. -i csv makes each row a JSON \
+            object of strings, named by the header.
+
             A missing topic is created automatically on a local server, and with --create on a \
             remote one.
             """))
@@ -47,23 +50,8 @@ struct ProduceCommand: Verb {
 
     @Option(
         name: [.short, .long],
-        help: ArgumentHelp(
-            #"Input format, such as '%k\t%v\n'. Fields: %k %v %h %p %T %d. Blank lines that do not match are skipped."#
-        ))
-    var format: String?
-
-    @Option(
-        name: [.customShort("D"), .long],
-        help: ArgumentHelp(#"Record delimiter (default: '\n')."#, valueName: "text"))
-    var delimiter: String?
-
-    @Option(
-        name: [.short, .long],
         help: "The partition. If omitted, it is chosen by key, or round-robin.")
     var partition: Int?
-
-    @Flag(help: "Produce the entire input as one record.")
-    var whole = false
 
     @Flag(
         inversion: .prefixedNo,
@@ -76,60 +64,44 @@ struct ProduceCommand: Verb {
     @Flag(help: "Never write a record twice: fail instead of retrying if the connection is lost.")
     var atMostOnce = false
 
+    @OptionGroup var reading: InputFormatOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
     func check() throws(Fault) {
-        func refuse(_ what: String, try hint: String) throws(Fault) {
-            throw Fault(.invalidUsage, what, hint: hint)
-        }
-        if whole, format != nil || delimiter != nil {
-            try refuse(
-                "--whole does not split or parse the input", try: "Omit --format and --delimiter.")
-        }
-        if format != nil, delimiter != nil {
-            try refuse(
-                "--format and --delimiter cannot be used together",
-                try: #"Put the delimiter after the last field: -f '%k\t%v\n'."#)
-        }
-        let line = try lineFormat()
-        if line.hasKey, key != nil {
-            try refuse(
-                "the key is set by both --format and --key", try: "Omit one of them.")
-        }
-        if line.hasPartition, partition != nil {
-            try refuse(
-                "the partition is set by both --format and --partition",
-                try: "Omit one of them.")
-        }
-    }
-
-    /// The format of the input, from the options.
-    func lineFormat() throws(Fault) -> LineFormat {
-        if let format { return try LineFormat(format) }
-        let bytes = try delimiter.map { text throws(Fault) in try EscapedText.bytes(text) }
-        guard bytes != [] else {
+        let form = try reading.form(hasKey: key != nil)
+        if form.hasKey, key != nil {
             throw Fault(
-                .invalidUsage, "the delimiter is empty",
-                hint: "Use --whole to produce the entire input as one record.")
+                .invalidUsage, "the key is set by both \(form.source) and --key",
+                hint: "Omit one of them.")
         }
-        return LineFormat(delimiter: bytes ?? [0x0a])
+        if form.hasPartition, partition != nil {
+            throw Fault(
+                .invalidUsage, "the partition is set by both \(form.source) and --partition",
+                hint: "Omit one of them.")
+        }
+        if case .tombstone = form, file != nil {
+            throw Fault(
+                .invalidUsage, "--tombstone with --key reads no input",
+                hint: "Omit --key or --file.")
+        }
     }
 
     func perform(in session: Session) async throws {
         let input = try openInput(in: session)
+        let form = try reading.form(hasKey: key != nil)
         let began = ContinuousClock.now
         let summary = try await connection.withClient(in: session) { client in
             let topic = try await ensureTopic(client, session)
             let count = topic.partitionCount
-            if file != nil, !whole, count > 1, partition == nil, key == nil {
+            if file != nil, form.isLines, count > 1, partition == nil, key == nil {
                 session.console.say(
                     "note: \(topic.name) has \(count) partitions; -p 0 keeps the lines in order")
             }
-            if input.isTerminal, !whole {
+            if input.isTerminal, form.isLines {
                 session.console.remark("each line is a record; press Ctrl-D to finish")
             }
-            let feeder = try RecordFeeder(self, input: input, console: session.console)
+            let feeder = RecordFeeder(self, form: form, input: input, console: session.console)
             return try await client.withProducer(topic.name, options(for: topic)) { producer in
                 try await feeder.feed(producer)
             }
@@ -197,11 +169,11 @@ struct ProduceCommand: Verb {
         case .table:
             let style = session.console.style
             session.console.endProgress()
-            session.console.say(
+            session.console.write(
                 style.green(summary.placesText(topic: topic) ?? topic)
                     + "  \(HumanText.noun(summary.recordCount, "record")), "
                     + "\(HumanText.bytes(Double(summary.byteCount))) in "
-                    + HumanText.duration(time))
+                    + HumanText.duration(time) + "\n")
         case .json, .jsonl:
             let places = summary.places.map { places in
                 JSON.array(

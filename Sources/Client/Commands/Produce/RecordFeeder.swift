@@ -33,22 +33,17 @@ struct RecordFeeder {
 
     private let input: Input
     private let console: Console
-    private let line: LineFormat
-    private let isWhole: Bool
-    /// Whether a format was given; byte-order marks and Windows line ends are then removed.
-    private let isFormatted: Bool
+    private let form: InputForm
     private let isFile: Bool
     private let path: String?
     private let key: [UInt8]?
     private let headers: [Record.Header]
     private let partition: Int?
 
-    init(_ command: ProduceCommand, input: Input, console: Console) throws {
+    init(_ command: ProduceCommand, form: InputForm, input: Input, console: Console) {
         self.input = input
         self.console = console
-        line = try command.lineFormat()
-        isWhole = command.whole
-        isFormatted = command.format != nil
+        self.form = form
         isFile = command.file != nil
         path = command.file == "-" ? nil : command.file
         key = command.key.map { Array($0.utf8) }
@@ -63,17 +58,28 @@ struct RecordFeeder {
     ///   from.
     func feed(_ producer: Producer) async throws -> Summary {
         var run = Run()
-        if isWhole {
+        switch form {
+        case .whole:
             let bytes = try await input.readAll(limit: Self.recordBytesMax)
             run.summary.byteCount = bytes.count
-            let record = Record(key: key, value: bytes, headers: headers + unterminated)
-            try await send(record, to: partition, producer, &run)
-            try await finish(producer, &run)
-            return run.summary
+            try await send(
+                LineFormat.Parts(value: bytes, headers: headers + unterminated), producer, &run)
+        case .tombstone: try await send(LineFormat.Parts(headers: headers), producer, &run)
+        case .lines, .jsonl, .csv: return try await feedRecords(producer)
         }
+        try await finish(producer, &run)
+        return run.summary
+    }
+
+    private func feedRecords(_ producer: Producer) async throws -> Summary {
+        var run = Run()
         do {
             do {
-                try await feedLines(producer, &run)
+                if case .csv(let options) = form {
+                    try await feedRows(CSVReader(options), producer, &run)
+                } else {
+                    try await feedLines(producer, &run)
+                }
             } catch let fault as Fault {
                 // Store the valid lines before the invalid one, then report the error.
                 try await finish(producer, &run)
@@ -98,7 +104,7 @@ struct RecordFeeder {
 
     private func place(before: Int, behind: Int = 0, in run: Run) -> StoppingPlace {
         StoppingPlace(
-            before: before, behind: behind, file: line.delimiter == Self.newline ? path : nil,
+            before: before, behind: behind, file: delimiter == Self.newline ? path : nil,
             skipped: run.blankPlaces.count { $0 <= before })
     }
 
@@ -106,34 +112,76 @@ struct RecordFeeder {
         var summary = Summary()
         var deliveries: [Delivery] = []
         var blankCount = 0
+        let began = ContinuousClock.now
         /// The number of records before each skipped line; kept only for files, which have an end.
         var blankPlaces: [Int] = []
     }
 
+    /// The bytes that end a record; `nil` unless the input consists of lines.
+    private var delimiter: [UInt8]? {
+        switch form {
+        case .lines(let line, _): line.delimiter
+        case .jsonl: Self.newline
+        case .csv, .whole, .tombstone: nil
+        }
+    }
+
+    /// Reads the next piece of the input, and shows the progress.
+    private func read(_ run: inout Run) async throws -> [UInt8] {
+        let piece = try await input.read(upTo: Self.pieceBytes)
+        run.summary.byteCount += piece.count
+        if !input.isTerminal, !piece.isEmpty {
+            console.show(
+                ProgressLine(
+                    done: run.summary.byteCount, total: input.byteCount, unit: .bytes,
+                    elapsed: .now - run.began))
+        }
+        return piece
+    }
+
     private func feedLines(_ producer: Producer, _ run: inout Run) async throws {
-        var splitter = RecordSplitter(delimiter: line.delimiter)
-        let began = ContinuousClock.now
-        while true {
-            let piece = try await input.read(upTo: Self.pieceBytes)
-            if piece.isEmpty { break }
-            run.summary.byteCount += piece.count
+        var splitter = RecordSplitter(delimiter: delimiter ?? Self.newline)
+        while case let piece = try await read(&run), !piece.isEmpty {
             splitter.append(piece)
             while let bytes = splitter.next() {
                 try await send(bytes, headers, producer, &run)
             }
-            guard splitter.pendingCount <= Self.recordBytesMax else {
+            // JSON needs up to six bytes for one.
+            let sizeMax = form.isLines ? Self.recordBytesMax : 6 * Self.recordBytesMax
+            guard splitter.pendingCount <= sizeMax else {
                 throw unreadable(
-                    run, "it is longer than 64 MiB", hint: "Use another --delimiter.")
-            }
-            if !input.isTerminal {
-                console.show(
-                    ProgressLine(
-                        done: run.summary.byteCount, total: input.byteCount, unit: .bytes,
-                        elapsed: .now - began))
+                    run, "it is longer than \(sizeMax >> 20) MiB", hint: "Use another --delimiter.")
             }
         }
         if let rest = splitter.takeRest() {
-            try await send(rest, headers + unterminated, producer, &run)
+            try await send(rest, form.isLines ? headers + unterminated : headers, producer, &run)
+        }
+    }
+
+    private func feedRows(_ reader: CSVReader, _ producer: Producer, _ run: inout Run) async throws
+    {
+        var reader = reader
+        defer {
+            if reader.titleCount > 0 {
+                console.say(
+                    "note: skipped \(HumanText.noun(reader.titleCount, "row")) above the header")
+            }
+        }
+        do {
+            var piece: [UInt8]
+            repeat {
+                piece = try await read(&run)
+                try reader.append(piece, rowSizeMax: Self.recordBytesMax)
+                while var parts = try reader.next() {
+                    parts.headers = headers
+                    try await send(parts, producer, &run)
+                }
+            } while !piece.isEmpty
+        } catch let error as BadInput {
+            throw Fault(
+                .inputUnreadable,
+                "line \(reader.line) of \(input.name) cannot be read: \(error.reason)",
+                hint: error.hint)
         }
     }
 
@@ -147,44 +195,42 @@ struct RecordFeeder {
     private func send(
         _ bytes: [UInt8], _ headers: [Record.Header], _ producer: Producer, _ run: inout Run
     ) async throws {
-        let bytes = try isFormatted ? text(bytes, run) : bytes
-        if line.isValueOnly {
-            let record = Record(key: key, value: bytes, headers: headers)
-            return try await send(record, to: partition, producer, &run)
-        }
         do {
-            let parts = try line.parts(of: bytes)
-            let record = Record(
-                key: parts.key ?? key, value: parts.value, headers: parts.headers + headers,
-                timestamp: parts.timestamp)
-            try await send(record, to: parts.partition ?? partition, producer, &run)
-        } catch let error as LineFormat.Mismatch {
+            var parts = try parts(of: bytes, isFirst: run.summary.recordCount == 0)
+            parts.headers += headers
+            try await send(parts, producer, &run)
+        } catch let error as BadInput {
             // A blank line is skipped only if it is no record of the format.
             guard bytes.allSatisfy(" \t\r\n".utf8.contains) else {
-                throw unreadable(run, error.reason, hint: "Correct the line, or the --format.")
+                let hint = form.isLines ? "Correct the line, or the --format." : "Correct the line."
+                throw unreadable(run, error.reason, hint: error.hint ?? hint)
             }
             run.blankCount += 1
             if path != nil { run.blankPlaces.append(run.summary.recordCount) }
         }
     }
 
-    /// Removes the byte-order mark and the carriage return from a line of formatted input.
-    private func text(_ bytes: [UInt8], _ run: Run) throws -> [UInt8] {
-        var text = bytes[...]
-        if run.summary.recordCount == 0 {
-            if text.starts(with: [0xff, 0xfe]) || text.starts(with: [0xfe, 0xff]) {
-                throw unreadable(
-                    run, "it is UTF-16", hint: "Convert it: iconv -f UTF-16 -t UTF-8.")
-            }
-            if text.starts(with: [0xef, 0xbb, 0xbf]) { text.removeFirst(3) }
+    private func parts(of bytes: [UInt8], isFirst: Bool) throws(BadInput) -> LineFormat.Parts {
+        if case .lines(_, isText: false) = form { return LineFormat.Parts(value: bytes) }
+        var text = isFirst ? try CSVReader.withoutByteOrderMark(bytes[...]) : bytes[...]
+        if delimiter == Self.newline, text.last == 0x0d { text.removeLast() }
+        guard case .lines(let line, _) = form else {
+            var parts = try RecordJSON.parts(of: Array(text))
+            if !form.hasPartition { parts.partition = nil }
+            return parts
         }
-        if line.delimiter == Self.newline, text.last == 0x0d { text.removeLast() }
-        return text.count == bytes.count ? bytes : Array(text)
+        let parts = try line.parts(of: Array(text))
+        guard parts.value != nil || !text.isEmpty else { throw BadInput("it has no key") }
+        return parts
     }
 
-    private func send(
-        _ record: Record, to partition: Int?, _ producer: Producer, _ run: inout Run
-    ) async throws {
+    private func send(_ parts: LineFormat.Parts, _ producer: Producer, _ run: inout Run)
+        async throws
+    {
+        let record = Record(
+            key: parts.key ?? key, value: parts.value, headers: parts.headers,
+            timestamp: parts.timestamp)
+        let partition = parts.partition ?? partition
         run.summary.recordCount += 1
         if run.deliveries.count < Self.watchedMax {
             run.deliveries.append(try await producer.submit(record, to: partition))

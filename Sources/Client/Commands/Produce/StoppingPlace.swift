@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import CordwoodClient
 internal import Faults
 
@@ -28,7 +29,7 @@ struct StoppingPlace: Equatable {
             parts.append("Its batch was not acknowledged, but may have been stored.")
         }
         if let file, before > 0 {
-            parts.append("Resume with: tail -n +\(before + skipped + 1) \(file)")
+            parts.append("Resume with: tail -n +\(before + skipped + 1) \(ShellWord.quoted(file))")
         }
         return parts.joined(separator: " ")
     }

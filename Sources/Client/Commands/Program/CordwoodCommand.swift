@@ -22,7 +22,8 @@ struct CordwoodCommand: ParsableCommand {
             MembersCommand.self, ReadyCommand.self,
             ClientsCommand.self, TopCommand.self, TraceCommand.self,
             AclCommand.self, UserCommand.self, QuotaCommand.self,
-            ConfigCommand.self, CertCommand.self, BenchCommand.self, DebugCommand.self,
+            ContextCommand.self, ConfigCommand.self, CertCommand.self, BenchCommand.self,
+            DebugCommand.self,
             ErrorsCommand.self, CompletionCommand.self, VersionCommand.self, ReferenceCommand.self,
         ])
 }

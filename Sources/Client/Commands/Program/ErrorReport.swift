@@ -49,9 +49,9 @@ struct ErrorReport: Equatable {
     func text(isColoured: Bool) -> String {
         let style = Style(isColoured: isColoured)
         return """
-            \(style.red("error:")) \(message)  \(style.dim("[\(code)]"))
+            \(style.red("error:")) \(Listing.printable(lines: message))  \(style.dim("[\(code)]"))
               \(style.dim("why:")) \(why)
-              \(style.dim("try:")) \(remedy)
+              \(style.dim("try:")) \(Listing.printable(lines: remedy))
 
             """
     }

@@ -78,36 +78,27 @@ struct DevCertificates: Sendable, Equatable {
     /// The command after which `cordwood` uses the certificates.
     var exports: String {
         let files = [("CA", authority), ("CERT", certificate), ("KEY", key)]
-        let variables = files.map { "CORDWOOD_CLIENT_\($0.0)=\(Self.quoted($0.1))" }
+        let variables = files.map { "CORDWOOD_CLIENT_\($0.0)=\(ShellWord.quoted($0.1))" }
         return "export " + variables.joined(separator: " ")
     }
 
     /// Commands to try with other clients: grpcurl, kcat and Python's confluent-kafka.
     func commands(grpc: ListenAddress, kafka: ListenAddress?) -> [String] {
         let files = [("-cacert", authority), ("-cert", certificate), ("-key", key)]
-        let options = files.map { "\($0.0) \(Self.quoted($0.1))" }.joined(separator: " ")
+        let options = files.map { "\($0.0) \(ShellWord.quoted($0.1))" }.joined(separator: " ")
         let grpcurl = "grpcurl \(options) \(grpc) list"
         guard let kafka else { return [grpcurl] }
         let settings = [
             ("security.protocol", "ssl"), ("ssl.ca.location", authority),
             ("ssl.certificate.location", certificate), ("ssl.key.location", key),
         ]
-        let kcat = settings.map { " -X " + Self.quoted("\($0.0)=\($0.1)") }.joined()
+        let kcat = settings.map { " -X " + ShellWord.quoted("\($0.0)=\($0.1)") }.joined()
         let object = JSON.object(
             ([("bootstrap.servers", "\(kafka)")] + settings).map { .init($0.0, .string($0.1)) })
         let program = """
             from confluent_kafka.admin import AdminClient; \
             print(*AdminClient(\(object.text)).list_topics(timeout=10).topics)
             """
-        return [grpcurl, "kcat -b \(kafka) -L\(kcat)", "python3 -c \(Self.quoted(program))"]
-    }
-
-    /// One word of a shell's command, in quotes if it needs them.
-    private static func quoted(_ word: String) -> String {
-        let isPlain = word.utf8.allSatisfy { byte in
-            UInt8(ascii: "a")...UInt8(ascii: "z") ~= byte | 0x20
-                || UInt8(ascii: "-")...UInt8(ascii: "9") ~= byte || byte == UInt8(ascii: "=")
-        }
-        return isPlain ? word : "'\(word.replacing("'", with: #"'\''"#))'"
+        return [grpcurl, "kcat -b \(kafka) -L\(kcat)", "python3 -c \(ShellWord.quoted(program))"]
     }
 }

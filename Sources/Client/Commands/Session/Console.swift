@@ -41,8 +41,8 @@ public final class Console: Sendable {
     /// The style for highlighted text.
     var style: Style { Style(isColoured: isColoured) }
 
-    /// Writes a line.
-    func say(_ line: String) { write(line + "\n") }
+    /// Writes lines, without characters that could control the terminal: they may have clients' names.
+    func say(_ text: String) { write(Listing.printable(lines: text) + "\n") }
 
     /// Writes text, after clearing the progress.
     func write(_ text: String) {

@@ -89,6 +89,12 @@ struct Listing: Sendable, Equatable {
         return "[\n" + values.map { "  \($0.text)" }.joined(separator: ",\n") + "\n]\n"
     }
 
+    /// Escapes like ``printable(_:)``, but keeps the ends of lines.
+    static func printable(lines text: String) -> String {
+        text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
+            .map { printable(String($0)) }.joined(separator: "\n")
+    }
+
     /// Escapes characters that could control the terminal.
     static func printable(_ text: String) -> String {
         guard text.unicodeScalars.contains(where: \.isHarmful) else { return text }

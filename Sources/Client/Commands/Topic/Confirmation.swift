@@ -17,10 +17,11 @@ enum Confirmation {
         guard session.isInteractive else {
             throw Fault(.notConfirmed, "confirmation required", hint: repeated)
         }
-        session.console.write("\(question) Type \(name) to confirm: ")
+        let shown = Listing.printable(name)
+        session.console.write(Listing.printable(lines: "\(question) Type \(shown) to confirm: "))
         let answer = try await session.input.read(upTo: 4096)
         let typed = String(decoding: answer.prefix { $0 != 0x0a && $0 != 0x0d }, as: UTF8.self)
-        guard typed == name else {
+        guard typed == shown else {
             throw Fault(
                 .notConfirmed, "the confirmation did not match \(name); nothing was changed",
                 hint: repeated)

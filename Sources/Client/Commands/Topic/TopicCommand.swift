@@ -13,7 +13,8 @@ struct TopicCommand: ParsableCommand {
             "cordwood topic create orders -p 3 --set retention.ms=7d", "cordwood topic list"),
         subcommands: [
             TopicCreateCommand.self, TopicListCommand.self, TopicDescribeCommand.self,
-            TopicConfigCommand.self, TopicDefaultsCommand.self, TopicDeleteCommand.self,
+            TopicConfigCommand.self, TopicAddPartitionsCommand.self, TopicDefaultsCommand.self,
+            TopicDeleteCommand.self,
             TopicTrimCommand.self,
         ])
 }
@@ -37,6 +38,12 @@ struct TopicCreateCommand: Verb {
 
     @Option(
         help: ArgumentHelp(
+            "The replication factor. (default: 3 in a cluster of three or more servers, else 1)",
+            valueName: "number"))
+    var replicas: Int?
+
+    @Option(
+        help: ArgumentHelp(
             "A setting, such as retention.ms=7d; may be repeated.", valueName: "name=value"),
         transform: TopicSettingText.init)
     var set: [TopicSettingText] = []
@@ -50,11 +57,20 @@ struct TopicCreateCommand: Verb {
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
+    func check() throws(Fault) {
+        guard replicas != nil, TopicSettingText.values(set)["replicas"] != nil else { return }
+        throw Fault(
+            .invalidUsage, "the replicas are set by both --replicas and --set",
+            hint: "Omit one of them.")
+    }
+
     func perform(in session: Session) async throws {
+        var settings = TopicSettingText.values(set)
+        if let replicas { settings["replicas"] = "\(replicas)" }
         let created: Topic? = try await connection.withClient(in: session) { client in
             do {
                 return try await client.createTopic(
-                    topic, partitions: partitions, settings: TopicSettingText.values(set),
+                    topic, partitions: partitions, settings: settings,
                     validateOnly: dryRun)
             } catch let error as CordwoodError
                 where error.code == .topicExists && ifNotExists
@@ -70,7 +86,7 @@ struct TopicCreateCommand: Verb {
         case .json, .jsonl:
             try await session.output.write(TopicRow(created).json.text + "\n")
         }
-        if let warning = ReplicaWarning.text(for: TopicSettingText.values(set), of: topic) {
+        if let warning = ReplicaWarning.text(for: settings, of: topic) {
             session.console.say(warning)
         }
     }

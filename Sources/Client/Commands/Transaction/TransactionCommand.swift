@@ -112,7 +112,7 @@ struct TransactionAbortCommand: Verb {
         if !yes {
             try await Confirmation.ask(
                 "This discards the open transaction of \(name) and fences its producer.", name: id,
-                repeated: "cordwood transaction abort \(name) --yes", session)
+                repeated: "cordwood transaction abort \(ShellWord.quoted(id)) --yes", session)
         }
         try await connection.withClient(in: session) { client in
             try await client.abortTransaction(id)

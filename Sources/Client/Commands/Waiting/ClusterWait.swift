@@ -97,11 +97,12 @@ struct ClusterWait {
     /// Reports why the wait ends, and returns the error that sets the exit status.
     func failure(_ message: String, _ obstacle: RemainingWork.Obstacle) -> Outcome {
         let style = session.console.style
-        session.console.say(
+        session.console.write(
             """
             \(style.red("error:")) \(Listing.printable(message))
               \(style.dim("why:")) \(Listing.printable(obstacle.reason))
               \(style.dim("try:")) \(Listing.printable(obstacle.remedy))
+
             """)
         return Outcome(status: .unavailable)
     }

@@ -132,6 +132,25 @@ extension CordwoodClient {
             isolation: isolation, bytesMax: bytesMax, body)
     }
 
+    /// Reads up to a position in each partition, or for `nil`, follows them.
+    package func withConsumer(
+        _ topic: String, partitions: [Int]?, from start: StartPosition, before stop: StartPosition?,
+        isolation: Isolation, _ body: (Consumer) async throws -> Void
+    ) async throws {
+        var end: ReadPositions.End = stop == nil ? .never : .initial
+        if let stop, stop != .end {
+            // An offset need not lie within each partition.
+            let offset: Offset? = if case .offset(let offset) = stop { offset } else { nil }
+            let found = try await listOffsets(
+                topic, partitions: partitions, at: offset == nil ? stop : .end, isolation: isolation
+            )
+            end = .before(Dictionary(found.map { ($0.partition, offset ?? $0.offset) }) { $1 })
+        }
+        try await withConsumer(
+            topic, partitions: partitions, from: start, to: end, isolation: isolation,
+            bytesMax: 16 << 20, body)
+    }
+
     func withConsumer<Result>(
         _ topic: String, partitions: [Int]?, from start: StartPosition, to end: ReadPositions.End,
         isolation: Isolation, bytesMax: Int, _ body: (Consumer) async throws -> Result

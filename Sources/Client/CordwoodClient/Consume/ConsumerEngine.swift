@@ -134,7 +134,7 @@ final class ConsumerEngine: Sendable {
             StartPosition.offset(offsets.lowerBound)
                 .message(topic: topic, partition: Int32(partition))
         }
-        request.follow = end != .initial
+        request.follow = end == .never || end == .current
         request.messageBytesMax = max(1, messageBytesMax / Int32(clamping: streamCount))
         request.encoded = true
         request.isolation = .init(isolation)

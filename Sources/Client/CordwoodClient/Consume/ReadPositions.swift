@@ -14,12 +14,14 @@ struct ReadPositions {
     }
 
     /// Where the reading of a partition ends.
-    enum End {
+    enum End: Equatable {
         /// At the end that it had at the beginning.
         case initial
         /// At the end that it has when the reader gets there.
         case current
         case never
+        /// Before these offsets, by partition, or at the end that it had at the beginning.
+        case before([Int: Offset])
     }
 
     private let end: End
@@ -30,10 +32,15 @@ struct ReadPositions {
     /// Creates positions at the offsets that were looked up.
     init(_ found: [FoundOffset], to end: End) {
         self.end = end
-        bounds = found.map {
-            Bounds(
-                partition: $0.partition, next: $0.offset,
-                end: end == .never ? Offset(Int64.max) : $0.highWatermark)
+        bounds = found.map { found in
+            let last =
+                switch end {
+                case .initial, .current: found.highWatermark
+                case .never: Offset(Int64.max)
+                case .before(let offsets):
+                    min(found.highWatermark, offsets[found.partition] ?? .zero)
+                }
+            return Bounds(partition: found.partition, next: found.offset, end: last)
         }
     }
 

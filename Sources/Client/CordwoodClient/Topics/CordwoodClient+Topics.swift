@@ -83,6 +83,24 @@ extension CordwoodClient {
         return Topic(answer.topic)
     }
 
+    /// Adds partitions to a topic, up to a total.
+    package func addPartitions(to name: String, total: Int) async throws(CordwoodError) -> Topic {
+        guard let count = Int32(exactly: total), count > 0 else {
+            throw CordwoodError(
+                .invalidPartitionCount, "the partition count must be 1 to 1024, not \(total)")
+        }
+        var request = Cordwood_V1_ConfigureTopicRequest()
+        (request.name, request.partitionCount) = (name, count)
+        let answer = try await servers.call { server, options in
+            try await server.topics.configureTopic(request, options: options)
+        }
+        guard answer.topic.partitionCount >= count else {
+            throw CordwoodError(
+                .unexpectedAnswer, "the server is too old to add partitions over gRPC")
+        }
+        return Topic(answer.topic)
+    }
+
     /// Returns the defaults of topic settings.
     public func topicDefaults() async throws(CordwoodError) -> DefaultTopicSettings {
         let answer = try await servers.read { server, options in

@@ -224,7 +224,7 @@ extension Cordwood_V1_TopicService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Changes settings of a topic. They take effect immediately.
+        /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_ConfigureTopicRequest` messages.
@@ -382,7 +382,7 @@ extension Cordwood_V1_TopicService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Changes settings of a topic. They take effect immediately.
+        /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicRequest` message.
@@ -538,7 +538,7 @@ extension Cordwood_V1_TopicService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Changes settings of a topic. They take effect immediately.
+        /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_ConfigureTopicRequest` message.
@@ -1008,7 +1008,7 @@ extension Cordwood_V1_TopicService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Changes settings of a topic. They take effect immediately.
+        /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicRequest` message.
@@ -1247,7 +1247,7 @@ extension Cordwood_V1_TopicService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Changes settings of a topic. They take effect immediately.
+        /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicRequest` message.
@@ -1510,7 +1510,7 @@ extension Cordwood_V1_TopicService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Changes settings of a topic. They take effect immediately.
+    /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_ConfigureTopicRequest` message.
@@ -1759,7 +1759,7 @@ extension Cordwood_V1_TopicService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Changes settings of a topic. They take effect immediately.
+    /// > Changes settings of a topic, or adds partitions. The change takes effect immediately.
     ///
     /// - Parameters:
     ///   - message: request message to send.

@@ -299,6 +299,10 @@ public nonisolated struct Cordwood_V1_ConfigureTopicRequest: Sendable {
   /// The names of settings to reset to the server's default.
   public var reset: [String] = []
 
+  /// A higher number of partitions, up to 1024; 0 keeps the number. Existing records stay in their
+  /// partitions. Requires alter on the topic, and cannot be combined with `set` or `reset`.
+  public var partitionCount: Int32 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -957,7 +961,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_ConfigureTopicRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ConfigureTopicRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}set\0\u{1}reset\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}set\0\u{1}reset\0\u{3}partition_count\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -968,6 +972,7 @@ nonisolated extension Cordwood_V1_ConfigureTopicRequest: SwiftProtobuf.Message, 
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.set) }()
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.reset) }()
+      case 4: try { try decoder.decodeSingularInt32Field(value: &self.partitionCount) }()
       default: break
       }
     }
@@ -983,6 +988,9 @@ nonisolated extension Cordwood_V1_ConfigureTopicRequest: SwiftProtobuf.Message, 
     if !self.reset.isEmpty {
       try visitor.visitRepeatedStringField(value: self.reset, fieldNumber: 3)
     }
+    if self.partitionCount != 0 {
+      try visitor.visitSingularInt32Field(value: self.partitionCount, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -990,6 +998,7 @@ nonisolated extension Cordwood_V1_ConfigureTopicRequest: SwiftProtobuf.Message, 
     if lhs.name != rhs.name {return false}
     if lhs.set != rhs.set {return false}
     if lhs.reset != rhs.reset {return false}
+    if lhs.partitionCount != rhs.partitionCount {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

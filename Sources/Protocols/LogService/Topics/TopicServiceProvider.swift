@@ -85,12 +85,29 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
         let request = request.message
         return try await answer {
             try RequestChecks.topicName(request.name)
+            guard request.partitionCount == 0 else {
+                let topic = try await addPartitions(request, in: scope)
+                return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
+            }
             let change = AuditChange.configureTopic(set: request.set, reset: request.reset)
             let topic = try await scope.recording(change)
                 .admin(ofTopic: request.name, for: .alterConfigs)
                 .configure(set: request.set, reset: request.reset)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
+    }
+
+    private func addPartitions(
+        _ request: Cordwood_V1_ConfigureTopicRequest, in scope: RequestScope
+    ) async throws(Fault) -> TopicDescription {
+        guard request.set.isEmpty, request.reset.isEmpty else {
+            throw Fault(
+                .invalidArgument, "partitions and settings must be changed in separate requests")
+        }
+        let count = Int(request.partitionCount)
+        return try await scope.recording(AuditChange("increase partitions to \(count)"))
+            .admin(ofTopic: request.name, for: .alter)
+            .createPartitions(count: count, assignment: nil, validateOnly: false)
     }
 
     func deleteTopic(

@@ -59,7 +59,7 @@ public struct SettingsFile {
     public var unknownKeys: [Fault] { unknownKeys(among: names) }
 
     /// The same for names that depend on the file's content.
-    func unknownKeys(among names: [String]) -> [Fault] {
+    package func unknownKeys(among names: [String]) -> [Fault] {
         keys.filter { key in
             !names.contains { $0 == key.name || key.isNull && $0.hasPrefix("\(key.name).") }
         }.map { key in

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 public import AccessCore
+internal import Bytes
 public import Callers
 public import ClusterCore
 internal import ControlCore
@@ -143,7 +144,9 @@ public struct AccessAdmin: Sendable {
                     .invalidArgument,
                     "no rule allows \(principal.name) to alter the cluster, so the rules could not "
                         + "be turned off again",
-                    hint: "First: cordwood acl allow \(principal.name) alter --cluster")
+                    hint:
+                        "First: cordwood acl allow \(ShellWord.quoted(principal.name)) alter --cluster"
+                )
             }
             return ([.setMode(mode)], ())
         }

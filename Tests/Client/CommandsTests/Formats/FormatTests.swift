@@ -17,7 +17,9 @@ struct FormatTests {
     private func print(_ form: RecordPrinter.Form, _ records: [Record]) -> String {
         var printer = RecordPrinter(form)
         var bytes = Array(printer.opening.utf8)
-        for record in records { printer.append(record, from: place, to: &bytes) }
+        for record in records {
+            #expect(throws: Never.self) { try printer.append(record, from: place, to: &bytes) }
+        }
         return String(decoding: bytes, as: UTF8.self) + printer.closing
     }
 
@@ -27,6 +29,7 @@ struct FormatTests {
             ("%t[%p] @ %o", "orders[3] @ 7"), (#"%k\t%v\n"#, "u42\t{}\n"), ("%s", "{}"),
             ("%h", "type=created,n="), ("%T", "1769853600000"), ("%d", "2026-01-31T10:00:00.000Z"),
             ("%K/%S", "3/2"), ("100%%", "100%"), (#"\x41\\n\0"#, "A\\n\0"), ("%%k", "%k"),
+            ("%k{hex} %v{base64} %v{x}", "753432 e30= {}{x}"),
         ])
     func fields(format: String, expected: String) throws {
         #expect(print(.template(try RecordTemplate(format)), [record]) == expected)
@@ -87,12 +90,11 @@ struct FormatTests {
         #expect(parts.value == Array("va;l\tue".utf8))
     }
 
-    @Test("a format without an end has lines, and one that is only a value is the fast way")
+    @Test("a format without an end has lines")
     func delimiters() throws {
         #expect(try LineFormat("%k:%v").delimiter == [0x0a])
         #expect(try LineFormat(#"%v\0"#).delimiter == [0])
-        #expect(try LineFormat(#"%v\r\n"#).isValueOnly)
-        #expect(!(try LineFormat("%k:%v").isValueOnly))
+        #expect(try LineFormat(#"%v\r\n"#).delimiter == [0x0d, 0x0a])
         #expect(try LineFormat("> %v;").parts(of: Array("> x".utf8)).value == [0x78])
     }
 
@@ -106,10 +108,10 @@ struct FormatTests {
     @Test("a line that does not follow the format says what is missing")
     func mismatch() throws {
         let format = try LineFormat(#"%k\t%v\n"#)
-        #expect(throws: LineFormat.Mismatch(reason: #"missing '\t' after %k"#)) {
+        #expect(throws: BadInput(#"missing '\t' after %k"#)) {
             try format.parts(of: Array("no tab".utf8))
         }
-        #expect(throws: LineFormat.Mismatch.self) {
+        #expect(throws: BadInput.self) {
             try LineFormat("%p %v").parts(of: Array("x y".utf8))
         }
     }

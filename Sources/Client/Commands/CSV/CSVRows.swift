@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Splits a stream of bytes into rows of cells (RFC 4180); lines may end with CRLF, LF or CR.
+struct CSVRows {
+    /// A row that has content.
+    struct Row: Equatable {
+        /// The line on which the row begins, from 1.
+        var line: Int
+        var cells: [[UInt8]] = []
+        /// Whether its quotes are wrong.
+        var isMalformed = false
+
+        var filledCount: Int { cells.count { !$0.isEmpty } }
+    }
+
+    private enum State { case cellStart, plain, quoted, afterQuote }
+
+    static let quote = UInt8(ascii: "\"")
+
+    private let separator: UInt8
+    private var state = State.cellStart
+    private var row: Row
+    private var cell: [UInt8] = []
+    private var line: Int
+    private var isAfterReturn = false
+    /// The bytes of the unfinished row.
+    private(set) var pendingCount = 0
+
+    init(separator: UInt8, firstLine: Int = 1) {
+        self.separator = separator
+        (row, line) = (Row(line: firstLine), firstLine)
+    }
+
+    /// The line on which the unfinished row begins.
+    var pendingLine: Int { row.line }
+
+    /// Returns the rows that some bytes complete, without empty ones.
+    mutating func split(_ bytes: ArraySlice<UInt8>, isEnd: Bool) -> [Row] {
+        var rows: [Row] = []
+        for byte in bytes {
+            let isBreak = byte == 0x0d || byte == 0x0a && !isAfterReturn
+            if isBreak { line += 1 }
+            isAfterReturn = byte == 0x0d
+            pendingCount += 1
+            switch (state, byte) {
+            case (.quoted, Self.quote): state = .afterQuote
+            case (.quoted, _): cell.append(byte)
+            case (.cellStart, Self.quote): state = .quoted
+            case (.afterQuote, Self.quote):
+                cell.append(byte)
+                state = .quoted
+            case (_, separator): endCell()
+            case (_, 0x0a), (_, 0x0d): if isBreak { endRow(in: &rows) }
+            default:
+                if state == .afterQuote { row.isMalformed = true }
+                cell.append(byte)
+                state = .plain
+            }
+        }
+        if isEnd {
+            if state == .quoted { row.isMalformed = true }
+            endRow(in: &rows)
+        }
+        return rows
+    }
+
+    private mutating func endCell() {
+        row.cells.append(cell)
+        (cell, state) = ([], .cellStart)
+    }
+
+    private mutating func endRow(in rows: inout [Row]) {
+        endCell()
+        if row.filledCount > 0 || row.isMalformed { rows.append(row) }
+        (row, pendingCount) = (Row(line: line), 0)
+    }
+}

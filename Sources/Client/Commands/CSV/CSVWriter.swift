@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CordwoodClient
+
+/// Writes records whose values are JSON objects as the rows of a CSV file (RFC 4180).
+struct CSVWriter: Sendable, Equatable {
+    /// The names of the columns; `nil` until the first record gives them.
+    private var columns: [[UInt8]]?
+    /// Whether the user has chosen the columns, so that other members are left out.
+    private let isChosen: Bool
+    /// The column for the key, unless the value has a member of this name.
+    private let keyColumn: [UInt8]?
+    private let separator: UInt8
+    private var hasHeader = false
+
+    init(columns: [String]?, keyColumn: String?, separator: UInt8) {
+        self.columns = columns?.map { Array($0.utf8) }
+        isChosen = columns != nil
+        self.keyColumn = keyColumn.map { Array($0.utf8) }
+        self.separator = separator
+    }
+
+    mutating func append(_ record: Record, to bytes: inout [UInt8]) throws(BadInput) {
+        guard let value = record.value else {
+            throw BadInput("it is a tombstone", hint: "Add --latest, or use -o jsonl.")
+        }
+        var members = try JSONScanner.members(of: value)
+        if let keyColumn, !members.contains(where: { $0.name == keyColumn }) {
+            guard String(validating: record.key ?? [], as: UTF8.self) != nil else {
+                throw BadInput("its key is not UTF-8")
+            }
+            members.insert((keyColumn, .string(record.key ?? [])), at: 0)
+        }
+        let names = columns ?? members.map(\.name)
+        let cells = Dictionary(members.map { ($0.name, $0.value.bytes ?? []) }) { $1 }
+        if !isChosen,
+            let other = Set(cells.keys).subtracting(names).min(by: {
+                $0.lexicographicallyPrecedes($1)
+            })
+        {
+            throw BadInput(
+                "the first record has no member \(BadInput.quoted(other))",
+                hint: "Name all columns with --columns.")
+        }
+        if !hasHeader { append(names, to: &bytes) }
+        (columns, hasHeader) = (names, true)
+        append(names.map { cells[$0] ?? [] }, to: &bytes)
+    }
+
+    private func append(_ cells: [[UInt8]], to bytes: inout [UInt8]) {
+        for (number, cell) in cells.map(FormulaGuard.adding).enumerated() {
+            if number > 0 { bytes.append(separator) }
+            // A reader may expect another separator.
+            let isPlain = !cell.contains { $0 == separator || "\",;|\t\r\n".utf8.contains($0) }
+            guard !isPlain else {
+                bytes += cell
+                continue
+            }
+            bytes.append(CSVRows.quote)
+            for byte in cell {
+                if byte == CSVRows.quote { bytes.append(byte) }
+                bytes.append(byte)
+            }
+            bytes.append(CSVRows.quote)
+        }
+        bytes += "\r\n".utf8
+    }
+}
