@@ -10,6 +10,9 @@ internal import Records
 /// Kafka's clients ignore a leader epoch below the last one that they saw for a topic's name, and with an
 /// equal one they keep their position in the deleted topic.
 ///
+/// There are three floors, each part of a stored format: ``ClusterCore/ClusterState/termFloor``, the
+/// term of the metadata log, and the one in a standalone server's ``HostCore/DeletionCount``.
+///
 /// Invariant: each start of a standalone server raises all terms by one, so none exceeds that of the
 /// metadata log plus the number of deletions. If the server founds a cluster, its metadata log
 /// continues above the deleted terms.

@@ -193,6 +193,11 @@ package final class ShardLoop<Open: ShardReplica> {
             }
         }
         performRepairs()
+        // Callers may read as soon as their leader is confirmed.
+        for place in ended.indices.reversed() {
+            guard case .event(let replica, .readReady) = ended[place] else { continue }
+            ended.insert(.changed(replica), at: place)
+        }
         return ended
     }
 
@@ -276,7 +281,9 @@ package final class ShardLoop<Open: ShardReplica> {
             guard phase == .running else { return }
             phase = .stopping
             node.writeAheadLog?.isClosing = true
-            outputs.append(.stopping)
+            for open in replicas {
+                outputs += [.refuseUnadmitted(open, .stopping), .appendLast(open)]
+            }
         case .request(let request, let reply):
             let response = Result { () throws(Fault) -> HostResponse in
                 guard !isClosed else { throw .stopping }
@@ -346,7 +353,12 @@ package final class ShardLoop<Open: ShardReplica> {
     private func closeLog(of group: GroupID, forRebuild: Bool) {
         guard let open = replica(of: group) else { return }
         host.remove(group)
-        outputs.append(.closed(open, forRebuild: forRebuild))
+        if forRebuild {
+            let fault = Fault(
+                .notLeader, "\(open.spec.name) has a different leader, or currently none")
+            outputs.append(.refuseQueued(open, fault))
+        }
+        outputs.append(.closed(open))
         keep(open.partition, by: open.spec, after: nil)
     }
 

@@ -9,8 +9,12 @@ package import Replication
 package enum ShardOutput<Open: ShardReplica> {
     /// Publish a replica that runs from now on, and append the batches that wait for it.
     case adopted(Open)
-    /// Fail the callers of a log that was closed, and will be opened again.
-    case closed(Open, forRebuild: Bool)
+    /// Fail the calls that a closed log has begun; queued batches wait until it is opened again.
+    case closed(Open)
+    /// Fail the batches that are queued, and those that wait for the coordinators of their transactions.
+    case refuseQueued(Open, Fault)
+    /// Fail only the latter.
+    case refuseUnadmitted(Open, Fault)
     /// Refuse all calls until a new copy of the log has caught up.
     case rebuilding(Open.Handle)
     /// Fail the callers of a replica, since terms and votes cannot be saved.
@@ -20,7 +24,7 @@ package enum ShardOutput<Open: ShardReplica> {
     /// Another replica of the group may be opened, with this record of the journal.
     case released(GroupID, HardStateRecord?)
     /// Refuse new batches, and append those that wait.
-    case stopping
+    case appendLast(Open)
     /// Call ``ShardLoop/issuePermit(to:)`` in the shard with the metadata log, and pass the permit in.
     case needsPermit
     /// Run a job on another thread; then call ``ShardLoop/end(_:)``.

@@ -12,16 +12,16 @@ extension LogThread {
         while let output = loop.nextOutput() {
             switch output {
             case .adopted(let log): serve(log)
-            case .closed(let log, let forRebuild):
-                if forRebuild { log.refuseWaiting(log.notLeader) }
-                log.failUnanswered()
+            case .closed(let log): log.failUnanswered()
+            case .refuseQueued(let log, let fault): log.refuseWaiting(fault)
+            case .refuseUnadmitted(let log, let fault): log.refuseUnadmitted(fault)
             case .rebuilding(let partition): partition.suspendForRebuild()
             case .journalFailed(let log, let error): log.failJournal(error)
             case .ended(let partition, let log, let fault, _):
                 partition.end(because: fault)
                 log?.failUnanswered(fault)
             case .released(let group, let record): shard.endRelease(of: group, record: record)
-            case .stopping: for log in loop.replicas { appendLast(to: log) }
+            case .appendLast(let log): appendLast(to: log)
             case .needsPermit: shard.askForPermit()
             case .run(let job, let partition): run(job, for: partition)
             case .mark(let log):
@@ -50,7 +50,6 @@ extension LogThread {
     /// Refuses new records, and writes the queued ones.
     private func appendLast(to log: PartitionReplica) {
         log.partition.refuseAppends(.stopping)
-        log.refuseUnadmitted(.stopping)
         if disk.isRetired { log.refuseWaiting(.stopping) }
         if let failure = log.appendWaiting(to: node).failure {
             disk.observe(.lastAppendFailed(log.partition, failure))

@@ -66,8 +66,6 @@ extension LogThread {
         switch event {
         case .roleChanged(let report): log.note(report)
         case .readReady(let read, _):
-            // The callers may read at once.
-            log.publish()
             for callback in log.confirmations.end(read) { callback(.success(())) }
         case .readFailed(let read):
             for callback in log.confirmations.end(read) { callback(.failure(log.notLeader)) }

@@ -12,13 +12,24 @@ internal import Replication
 
 /// The appends and confirmations that wait for one open replica.
 final class ReplicaCallers: ShardReplica {
-    /// The readers of a partition.
+    /// The part of a partition that outlives a reopening of its log.
     final class Readers {
         let (name, group): (String, GroupID)
-        /// The high watermark that they see.
+        /// The high watermark that readers see.
         var end = Offset.zero
+        /// The batches that the node has not taken yet.
+        var queued: [Append] = []
 
         init(of spec: ReplicaSpec) { (name, group) = (spec.name, spec.group) }
+
+        func takeQueued() -> [Append] {
+            defer { queued = [] }
+            return queued
+        }
+
+        func refuseQueued(_ fault: Fault) {
+            for append in takeQueued() { append.completion(.failure(fault)) }
+        }
     }
 
     /// A committed batch.
@@ -54,8 +65,6 @@ final class ReplicaCallers: ShardReplica {
     /// The number of the core's inputs at the last check of the invariants.
     var checkedInputs: UInt64?
     var admissions = ReplicaAdmissions<Append>()
-    /// The batches that the node has not taken yet.
-    var queued: [Append] = []
 
     private var unanswered: Deque<(appended: Appended, completion: Completion<Appended>)> = []
     private var confirmations: [(id: ReadID, completion: Completion<Offset>)] = []
@@ -70,16 +79,16 @@ final class ReplicaCallers: ShardReplica {
         publisher = Publisher(of: replica, isSucceeding: isSucceeding)
     }
 
-    var hasBatches: Bool { !queued.isEmpty || admissions.hasGrants }
+    var hasBatches: Bool { !partition.queued.isEmpty || admissions.hasGrants }
 
     /// Gives the queued batches to the node, if it takes them.
     func appendQueued(to node: ReplicaNode) {
         guard hasBatches else { return }
-        let bytes = queued.reduce(0) { $0 + $1.buffer.count }
+        let bytes = partition.queued.reduce(0) { $0 + $1.buffer.count }
         guard publisher.failure(of: replica) != nil || node.takesBatches(of: bytes, for: replica)
         else { return }
         var appends: [Append] = []
-        for append in admissions.takeGranted(at: replica) + takeQueued() {
+        for append in admissions.takeGranted(at: replica) + partition.takeQueued() {
             if append.term ?? replica.raft.term == replica.raft.term {
                 appends.append(append)
             } else {
@@ -123,11 +132,6 @@ final class ReplicaCallers: ShardReplica {
         }
     }
 
-    private func takeQueued() -> [Append] {
-        defer { queued = [] }
-        return queued
-    }
-
     /// Completes the first appends that have no outcome yet.
     func answer(_ count: Int, areCommitted: Bool, isRelaxed: Bool) {
         for _ in 0..<count {
@@ -148,15 +152,18 @@ final class ReplicaCallers: ShardReplica {
         confirmations.remove(at: place).completion(result)
     }
 
-    func refuseQueued(_ fault: Fault) {
-        for append in admissions.takeStale(at: nil) + takeQueued() {
-            append.completion(.failure(fault))
-        }
+    func refuseUnadmitted(_ fault: Fault) {
+        for append in admissions.takeStale(at: nil) { append.completion(.failure(fault)) }
     }
 
-    /// Fails all callers of a replica that was removed from its node.
+    func refuseQueued(_ fault: Fault) {
+        refuseUnadmitted(fault)
+        partition.refuseQueued(fault)
+    }
+
+    /// Fails the calls that a replica had begun when it was removed from its node.
     func abandon() {
-        refuseQueued(Self.notLeader)
+        refuseUnadmitted(Self.notLeader)
         answer(unanswered.count, areCommitted: false, isRelaxed: false)
         for confirmation in confirmations { confirmation.completion(.failure(Self.notLeader)) }
         confirmations = []

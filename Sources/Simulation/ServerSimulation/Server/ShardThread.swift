@@ -158,7 +158,7 @@ final class ShardThread {
             guard loop.isRunning, let callers = loop.replica(of: group) else {
                 return completion(.failure(ReplicaCallers.notLeader))
             }
-            callers.queued.append(
+            callers.partition.queued.append(
                 .init(buffer: batch, part: part, term: term, completion: completion))
             appendQueued(of: callers, to: loop)
         }
@@ -262,7 +262,9 @@ final class ShardThread {
         while process.isAlive, let output = loop.nextOutput() {
             switch output {
             case .adopted(let callers): publish(callers)
-            case .closed(let callers, _): abandon(callers)
+            case .closed(let callers): abandon(callers)
+            case .refuseQueued(let callers, let fault): callers.refuseQueued(fault)
+            case .refuseUnadmitted(let callers, let fault): callers.refuseUnadmitted(fault)
             case .rebuilding(let readers): readers.end = .zero
             case .journalFailed(let callers, let error):
                 callers.publisher.journalFailure = error
@@ -272,12 +274,13 @@ final class ShardThread {
                 if let folder = callers.spec.folder, permit ?? .withheld != .withheld {
                     world.replicas.noteRelease(of: folder, at: process)
                 }
+                callers.refuseQueued(ReplicaCallers.notLeader)
                 abandon(callers)
-            case .ended: break
+            case .ended(let readers, nil, _, _): readers.refuseQueued(ReplicaCallers.notLeader)
             case .released(let group, let record):
                 if let place = releasing.firstIndex(of: group) { releasing.remove(at: place) }
                 records[group] = record?.isForgotten == false ? record : nil
-            case .stopping: for callers in loop.replicas { callers.appendQueued(to: loop.node) }
+            case .appendLast(let callers): callers.appendQueued(to: loop.node)
             case .needsPermit:
                 process.shards.thread(of: .metadata).submit { [self] in
                     $0.issuePermit { [self] permit in submit { $0.receive(permit) } }
@@ -336,7 +339,7 @@ final class ShardThread {
             probe.check(event, of: callers)
             switch event {
             case .readReady(let read, _):
-                callers.endConfirmation(read, .success(replica.log.highWatermark))
+                callers.endConfirmation(read, .success(callers.partition.end))
             case .readFailed(let read):
                 callers.endConfirmation(read, .failure(ReplicaCallers.notLeader))
             case .diskFull: callers.refuseQueued(Self.diskFull)
@@ -419,6 +422,7 @@ final class ShardThread {
         for callers in logs where process.isAlive {
             // A full disk may refuse it; the next start recovers the log.
             try? callers.replica.close()
+            callers.refuseQueued(ReplicaCallers.notLeader)
             callers.abandon()
         }
         for resume in waiting where process.isAlive { resume() }
