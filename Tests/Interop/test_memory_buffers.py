@@ -4,6 +4,7 @@
 import concurrent.futures
 import contextlib
 import os
+import queue
 import socket
 import struct
 import time
@@ -15,7 +16,7 @@ import http2
 from clients import Client, logs, place, records
 from kafka_wire import (NONE, Wire, batch, fetch, fetched, list_offsets, listed, metadata, produce,
                         produced)
-from memory import MIB, SCALE, limited, metric, wait_until_released
+from memory import MIB, SCALE, anonymous_bytes, limited, metric, wait_until_released
 from server import eventually
 
 STALL = 3
@@ -189,6 +190,40 @@ def test_a_batch_of_tiny_records_is_decoded_in_parts(binary, tmp_path):
         client.produce_encoded("tiny", batch([b""] * count, codec="gzip"))
         assert [offset for offset, _ in client.read("tiny", timeout=600)] == list(range(count))
         assert metric(server, "cordwood_records_read_total", "tiny") == [count]
+
+
+def idle_kafka_producer(server, value, encoded, clients):
+    wire = clients.enter_context(Wire(server))
+    assert produced(wire.ask(produce("orders", encoded, timeout=60_000))).error_code == NONE
+
+
+def idle_grpc_producer(server, value, encoded, clients):
+    requests = queue.SimpleQueue()
+    requests.put(logs.ProduceStreamRequest(
+        partition=place("orders"), records=[records.Record(value=value)]))
+    answers = Client(server.channel()).log.ProduceStream(iter(requests.get, None))
+    clients.callback(lambda: (requests.put(None), list(answers)))
+    assert not next(answers).HasField("error")
+
+
+def idle_grpc_consumer(server, value, encoded, clients):
+    messages = Client(server.channel()).consume("orders", follow=True, timeout=600)
+    clients.callback(messages.cancel)
+    assert next(messages).records[0].value == value
+
+
+@pytest.mark.parametrize("idle", [idle_kafka_producer, idle_grpc_producer, idle_grpc_consumer],
+                         ids=["kafka", "producer", "grpc"])
+def test_idle_clients_do_not_keep_their_last_message(servers, idle):
+    leader, other = create(servers, "orders")
+    target, value = leader if idle is idle_kafka_producer else other, b"x" * 900_000
+    Client(leader.channel()).produce("orders", [value])
+    with contextlib.ExitStack() as clients:
+        encoded = bytes(fetched(clients.enter_context(Wire(leader)).ask(fetch("orders"))).records)
+        for _ in range(100 * min(SCALE, 4)):
+            idle(target, value, encoded, clients)
+        eventually(lambda: max(map(anonymous_bytes, servers)) < (60 + 4 * SCALE) * MIB,
+                   what="that the messages are released")
 
 
 def test_servers_that_forward_to_each_other_do_not_wait_for_each_other(binary, tmp_path):

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 
+import grpc
 import pytest
 from confluent_kafka import Consumer, KafkaError
 from kafka.protocol.consumer import OffsetCommitRequest
@@ -179,6 +180,22 @@ def test_every_group_has_its_total_lag_beyond_the_rows_of_partitions(binary, tmp
                 for lag in metric(server, "cordwood_group_total_lag_records")] == [6] * groups
         rows = [len(metric(server, "cordwood_group_lag_records")) for server in servers]
         assert max(rows) == 10_000
+
+
+def test_streams_beyond_the_limit_are_refused_until_others_end(make_server):
+    server = make_server({"memory.limit": "64MiB"})
+    clients = [Client(server.channel()) for _ in range(4)]
+    clients[0].create("orders")
+    clients[0].produce("orders", [b"x"])
+    streams = [client.consume("orders", follow=True) for client in clients for _ in range(128)]
+    assert all(next(stream).records for stream in streams)
+    with pytest.raises(grpc.RpcError, match="limits.open_streams"):
+        clients[0].read("orders")
+    assert "limits.open_streams" in warnings(server)
+    for stream in streams:
+        stream.cancel()
+    eventually(lambda: metric(server, "cordwood_limit_usage_ratio", "open_streams") == [0])
+    assert clients[0].read("orders") == [(0, b"x")]
 
 
 def test_commands_get_through_while_kafka_clients_hold_all_connections(make_server):

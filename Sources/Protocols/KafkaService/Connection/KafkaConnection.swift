@@ -271,9 +271,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     private func endPause() {
         waitsForQuota -= 1
         guard waitsForQuota == 0 else { return }
-        // The client could do nothing meanwhile, so restart its timeouts.
-        lastActivity = registry.seconds
-        if frameBegan != nil { frameBegan = registry.seconds }
+        restartTimeouts()
         if !hasAsked {
             login = Login(isNeeded: !settings.saslMechanisms.isEmpty, at: registry.seconds)
         }
@@ -281,10 +279,14 @@ final class KafkaConnection: ChannelDuplexHandler {
     }
 
     private func roomCame() {
-        // The client could send nothing meanwhile.
+        restartTimeouts()
+        goOn()
+    }
+
+    /// Forgives a time in which the client could send nothing.
+    private func restartTimeouts() {
         lastActivity = registry.seconds
         if frameBegan != nil { frameBegan = registry.seconds }
-        goOn()
     }
 
     /// Begins waiting requests and resumes reading, as far as the limits allow.
@@ -305,12 +307,8 @@ final class KafkaConnection: ChannelDuplexHandler {
         defer { isBeginning = false }
         while !isClosing, !isDraining, let frame = takeFrame() { begin(frame) }
         if received.readableBytes == 0 {
-            // Do not keep a large buffer for the next request.
-            if received.storageCapacity > 1 << 20 {
-                received = ByteBuffer()
-            } else {
-                received.clear()
-            }
+            // No budget counts an empty buffer, and the next bytes come with their own.
+            received = ByteBuffer()
         } else if received.readerIndex >= received.readableBytes {
             // A client that never pauses would otherwise fill ever more memory.
             received.discardReadBytes()
@@ -615,7 +613,9 @@ final class KafkaConnection: ChannelDuplexHandler {
         }
         let now = registry.seconds
         for request in underWay where now >= request.deadline { request.expire?() }
-        guard waitsForQuota == 0, !intake.isWaiting else { return }
+        guard waitsForQuota == 0 else { return }
+        // The next check may come between the grant and `roomCame`.
+        guard !intake.isWaiting else { return restartTimeouts() }
         let idle = now - lastActivity
         // The base timeout, plus the time that the received bytes take at the minimum rate.
         let patience =

@@ -6,7 +6,8 @@ internal import Faults
 internal import GRPCCore
 internal import LogAPI
 
-/// Ends streams whose caller has lost its password, its certificate or its right.
+/// Limits the number of streams, and ends those whose caller has lost its password, its certificate or
+/// its right.
 ///
 /// Handlers check rights before each message, and this type does the same for the password. An idle
 /// stream ends at the next periodic check.
@@ -33,8 +34,12 @@ struct StreamInterceptor: ServerInterceptor {
         )
         let (caller, right) = (scope.caller, right(for: method))
         let hasPassword = caller.credential != nil
+        let slot = try takeSlot()
         guard hasPassword || caller.validUntil != nil || right != nil else {
-            return try await next(request, context)
+            return try await next(request, context).wrappingProducer { produce, writer in
+                defer { withExtendedLifetime(slot) {} }
+                return try await produce(writer)
+            }
         }
         let checkPassword: @Sendable () throws -> Void = {
             guard broker.isRevoked(caller) else { return }
@@ -50,7 +55,8 @@ struct StreamInterceptor: ServerInterceptor {
                 })
         }
         return try await next(request, context).wrappingProducer { produce, writer in
-            try await withPeriodicCheck {
+            defer { withExtendedLifetime(slot) {} }
+            return try await withPeriodicCheck {
                 try checkPassword()
                 // The client connects again, for which it needs a valid certificate.
                 if broker.hasEnded(caller) { throw Fault.connectionClosing.rpcError() }
@@ -59,6 +65,19 @@ struct StreamInterceptor: ServerInterceptor {
                 try await produce(hasPassword ? writer.preceded { try checkPassword() } : writer)
             }
         }
+    }
+
+    /// A place among the server's streams, which is free again when the result is released.
+    private func takeSlot() throws(RPCError) -> Reservation {
+        let streams = serviceContext.broker.memory.streams
+        guard streams.takeIfFree(1) else {
+            throw Fault(
+                .overloaded,
+                "the server has \(streams.limit) open streams, the limit of limits.open_streams",
+                hint: "Close idle consumers and producers, or raise memory.limit."
+            ).rpcError()
+        }
+        return Reservation(in: streams, credit: 1)
     }
 
     /// The right that a stream needs while it lasts; `nil` if its messages name the resources, and

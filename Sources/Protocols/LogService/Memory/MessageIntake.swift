@@ -48,6 +48,9 @@ final class MessageIntake: Sendable {
     /// Whether a message is being received whose length is known.
     var isWithinMessage: Bool { state.withLock { $0.scanner.missing > 0 } }
 
+    /// Whether all bytes so far belong to complete messages.
+    var isBetweenMessages: Bool { state.withLock { $0.scanner.partial == 0 } }
+
     /// Whether more bytes may be read; if not, `resume` is called once it is worth asking again.
     func mayRead(orCall resume: @autoclosure () -> @Sendable () -> Void) -> Bool {
         let scanner = state.withLock { $0.scanner }

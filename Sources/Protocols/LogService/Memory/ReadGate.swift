@@ -9,12 +9,15 @@ internal import NIOHTTP2
 /// Owned by the stream's event loop.
 final class ReadGate: ChannelDuplexHandler {
     typealias InboundIn = HTTP2Frame.FramePayload
+    typealias InboundOut = HTTP2Frame.FramePayload
     typealias OutboundIn = HTTP2Frame.FramePayload
     typealias OutboundOut = HTTP2Frame.FramePayload
 
     private var intake: MessageIntake?
     private var intakes: Handles<MessageIntake>?
     private var isHeld = false
+    /// The bytes that have arrived since the transport last gave up its buffer.
+    private var bufferedCount = 0
     /// Whether messages are dealt with before the stream ends; if not, its end must never wait for that.
     var pausesBetweenMessages = true
 
@@ -34,10 +37,18 @@ final class ReadGate: ChannelDuplexHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        if case .data(let frame) = unwrapInboundIn(data), case .byteBuffer(let bytes) = frame.data {
-            intake?.add(bytes)
-        }
+        guard let intake, case .data(let frame) = unwrapInboundIn(data),
+            case .byteBuffer(let bytes) = frame.data
+        else { return context.fireChannelRead(data) }
+        intake.add(bytes)
+        bufferedCount += bytes.readableBytes
         context.fireChannelRead(data)
+        guard bufferedCount > 16 << 10, !frame.endStream, intake.isBetweenMessages,
+            context.channel.isActive
+        else { return }
+        // The transport keeps the buffer of its last message until the next frame replaces it.
+        bufferedCount = 0
+        context.fireChannelRead(wrapInboundOut(.data(.init(data: .byteBuffer(ByteBuffer())))))
     }
 
     func read(context: ChannelHandlerContext) {

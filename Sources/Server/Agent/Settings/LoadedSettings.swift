@@ -31,6 +31,13 @@ public struct LoadedSettings: Sendable, Equatable {
         entries[place].value = SettingText.text(bytes: settings.limits.recordBytes)
     }
 
+    /// The limits that are no budgets, but whose defaults shrink with a small `memory.limit`.
+    private static let cappedLimits: [(key: String, path: SettingPath<Int>, divisor: Int)] = [
+        ("kafka.limits.request", \.kafka.requestBytes, 4),
+        ("limits.connection.total", \.limits.connections, 128 << 10),
+        ("limits.open_streams", \.memory.streamsMax, 128 << 10),
+    ]
+
     /// Gives the sizes that are not set their parts of `memory.limit`.
     ///
     /// - Parameters:
@@ -47,6 +54,9 @@ public struct LoadedSettings: Sendable, Equatable {
                 settings[keyPath: share.path] = share.size(of: limit)
             }
         }
+        for (key, path, divisor) in Self.cappedLimits where !set.contains(key) {
+            settings[keyPath: path] = min(settings[keyPath: path], limit / divisor)
+        }
         if set.contains("kafka.transactions.ids"), !set.contains("memory.transactions") {
             let coordinators = settings.listen.peersAddress == nil ? 1 : GroupsTopic.partitionCount
             let size = coordinators * settings.kafka.transactionalIDs * TransactionSettings.idSize
@@ -58,7 +68,9 @@ public struct LoadedSettings: Sendable, Equatable {
                 settings.memory.responseBytes, settings.kafka.totalBytes)
         }
         for definition in SettingsTable.definitions
-        where definition.share != nil || definition.key == "memory.limit" {
+        where definition.share != nil || definition.key == "memory.limit"
+            || Self.cappedLimits.contains(where: { $0.key == definition.key })
+        {
             guard let place = entries.firstIndex(where: { $0.key == definition.key }) else {
                 continue
             }

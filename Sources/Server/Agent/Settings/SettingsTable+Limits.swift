@@ -34,7 +34,10 @@ extension SettingsTable {
         ).shared.reloaded,
         .size(
             "kafka.limits.request", \.kafka.requestBytes, in: (1 << 10)...(1 << 30),
-            about: "Maximum request size. A connection that declares a larger request is closed."
+            about: """
+                Maximum request size. A connection that declares a larger request is closed. Unless it \
+                is set, it is at most a quarter of memory.limit.
+                """
         ).reloaded,
         .size(
             "kafka.limits.fetch", \.kafka.fetchBytes, in: (1 << 10)...(1 << 30),
@@ -151,6 +154,12 @@ extension SettingsTable {
             "limits.streams", \.limits.streams, in: 1...65_536,
             about: "Maximum number of concurrent calls per connection."),
         .count(
+            "limits.open_streams", \.memory.streamsMax, in: 1...10_000_000,
+            about: """
+                Maximum number of streaming gRPC calls on all connections; further ones fail. Unless it \
+                is set, it is at most one per 128KiB of memory.limit.
+                """),
+        .count(
             "limits.connection.per_address", \.limits.connectionsPerAddress, in: 1...1_000_000,
             about: """
                 Maximum number of connections per IP address; clients behind NAT share one \
@@ -162,7 +171,8 @@ extension SettingsTable {
             "limits.connection.total", \.limits.connections, in: 1...1_000_000,
             about: """
                 Maximum number of connections. Additional connections are closed immediately, \
-                except that gRPC may exceed it by 16 while other protocols hold connections.
+                except that gRPC may exceed it by 16 while other protocols hold connections. Unless it \
+                is set, it is at most one per 128KiB of memory.limit.
                 """
         ).reloaded,
         .duration(

@@ -105,6 +105,9 @@ package final class ServerLimits: Sendable {
             LimitUsage(
                 "memory.fetch_sessions", used: memory.fetchSessions.used,
                 of: memory.fetchSessions.limit, remedy: "Raise memory.fetch_sessions."),
+            LimitUsage(
+                "limits.open_streams", used: memory.streams.used, of: memory.streams.limit,
+                remedy: "Close idle gRPC consumers and producers, or raise memory.limit."),
         ]
         return tables + (connections.withLock { $0 }.map { [$0()] } ?? [])
     }

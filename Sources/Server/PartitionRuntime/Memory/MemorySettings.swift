@@ -14,6 +14,8 @@ package struct MemorySettings: Sendable, Equatable {
     package var producerBytes = 1 << 30
     package var groupBytes = 1 << 30
     package var transactionBytes = 1 << 30
+    /// The most streaming gRPC calls on all connections.
+    package var streamsMax = 100_000
     /// How long an idle producer is remembered although its table is full.
     package var producerIdleMin = Duration.seconds(900)
     /// How long a client may hold memory without progress while others wait for it.

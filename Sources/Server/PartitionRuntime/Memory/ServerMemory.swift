@@ -13,6 +13,8 @@ package final class ServerMemory: Sendable {
     package let forwarded: MemoryBudget
     package let grpcRequests: MemoryBudget
     package let fetchSessions: MemoryBudget
+    /// The streaming gRPC calls, counted one by one.
+    package let streams: MemoryBudget
     private let kafka = Mutex<MemoryBudget?>(nil)
 
     package init(_ settings: MemorySettings = MemorySettings()) {
@@ -21,6 +23,7 @@ package final class ServerMemory: Sendable {
         forwarded = MemoryBudget(limit: settings.forwardingBytes)
         grpcRequests = MemoryBudget(limit: settings.grpcRequestBytes)
         fetchSessions = MemoryBudget(limit: settings.fetchSessionBytes)
+        streams = MemoryBudget(limit: settings.streamsMax)
     }
 
     /// The budgets in which the text of HTTP responses counts: its records may have waited in either.

@@ -36,7 +36,8 @@ struct MemoryLimitTests {
         #expect(loader.warnings().isEmpty)
         #expect(settings.memory.groupBytes >> 20 == (settings.memory.limit / 10) >> 20)
         #expect(settings.kafka.totalBytes == min(settings.memory.limit / 8, 512 << 20))
-        #expect(settings.kafka.requestBytes == Settings().kafka.requestBytes)
+        #expect(settings.kafka.requestBytes == min(settings.memory.limit / 4, 100 << 20))
+        #expect(settings.limits.connections == min(settings.memory.limit >> 17, 10_000))
     }
 
     @Test("has room for a number of transactional ids that is set")
