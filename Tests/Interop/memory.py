@@ -73,8 +73,10 @@ def limited(binary, directory, count, **settings):
 
     def watch():
         while not done.wait(0.02):
-            peaks[:] = [max(peak, anonymous_bytes(server))
-                        for peak, server in zip(peaks, servers, strict=True)]
+            # A test may restart the servers.
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                peaks[:] = [max(peak, anonymous_bytes(server))
+                            for peak, server in zip(peaks, servers, strict=True)]
 
     watcher = threading.Thread(target=watch)
     try:

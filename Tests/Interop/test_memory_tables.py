@@ -109,10 +109,13 @@ def test_short_lived_producers_get_no_ids_until_idle_ones_are_forgotten(binary, 
             server.kill()
         for server in servers:
             server.start()
+        # Replicas that are opened one by one stop forgetting at three quarters.
+        most = 0 if count == 1 else 0.75
         for server in servers:
             with Wire(server) as wire:
                 eventually(lambda server=server, wire=wire: (
-                    metric(server, "cordwood_memory_used_bytes", "producers") == [0]
+                    metric(server, "cordwood_memory_used_bytes", "producers")[0]
+                    <= most * metric(server, "cordwood_memory_budget_bytes", "producers")[0]
                     and initialize(wire).error_code == NONE))
 
 
@@ -141,9 +144,9 @@ def test_a_new_consumer_is_told_that_abandoned_groups_fill_the_server(binary, tm
 
 
 def test_an_idle_transactional_id_makes_room_for_a_new_one(binary, tmp_path, count):
-    # The coordinators of a cluster divide the limit.
-    most = 3 if count == 1 else 8
-    settings = {"kafka.transactions.ids": most, "limits.producer.idle": "1s"}
+    # The limit holds for each of a cluster's eight coordinators.
+    each, most = (3, 3) if count == 1 else (1, 8)
+    settings = {"kafka.transactions.ids": each, "limits.producer.idle": "1s"}
     with limited(binary, tmp_path, count, **settings) as servers, connected(servers) as wires:
         for job in (f"job-{number}" for number in range(most * (count + 1))):
             eventually(lambda job=job: at_coordinator(
@@ -176,8 +179,9 @@ def test_every_group_has_its_total_lag_beyond_the_rows_of_partitions(binary, tmp
             Client(servers[0].channel()).produce("orders", [b"x"] * 3, partition)
         for number in range(groups):
             assert commit(wires, f"g{number}", PARTITIONS) == NONE
-        assert [lag for server in servers
-                for lag in metric(server, "cordwood_group_total_lag_records")] == [6] * groups
+        # Each server has the total of the partitions that it leads.
+        totals = [metric(server, "cordwood_group_total_lag_records") for server in servers]
+        assert [sum(lags) for lags in zip(*totals, strict=True)] == [6] * groups
         rows = [len(metric(server, "cordwood_group_lag_records")) for server in servers]
         assert max(rows) == 10_000
 
