@@ -58,7 +58,8 @@ struct CoreManners {
             diskMovedAt = ticks
             for place in peers.indices {
                 peers[place].heardAt = ticks
-                peers[place].match = .zero
+                peers[place].match =
+                    raft.followers.first { $0.id == peers[place].id }?.match ?? .zero
             }
         }
         if raft.configuration != configuration {
