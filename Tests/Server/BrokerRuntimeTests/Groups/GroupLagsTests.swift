@@ -14,7 +14,7 @@ import Testing
 @Suite("The lag of groups at the leaders of partitions", .timeLimit(.minutes(10)))
 struct GroupLagsTests {
     @Test(
-        "is there for partitions with a committed offset, until the group or the topic is deleted")
+        "is there for topics with a committed offset, until the group or the topic is deleted")
     func alone() async throws {
         let broker = try await GroupFixture.open(try GroupFixture.disk(seed: 1))
         let logs = try await broker.createTopic("logs", partitionCount: 2, settings: [:])
@@ -26,15 +26,15 @@ struct GroupLagsTests {
         _ = await GroupFixture.commit(broker, "readers", other, [0: 3])
         _ = await GroupFixture.commit(broker, "auditors", logs, [0: 9, 1: 0])
         var lags = await broker.groupLags()
-        #expect(lags.map(\.group) == ["auditors", "auditors", "readers", "readers"])
-        #expect(lags.map(\.topic) == ["logs", "logs", "logs", "other"])
-        #expect(lags.map(\.partition) == [0, 1, 0, 0])
-        #expect(lags.map(\.lagRecords) == [1, 0, 6, 0])
-        #expect(lags[1].lagMilliseconds == 0 && lags[3].lagMilliseconds == 0)
+        #expect(lags.map(\.group) == ["auditors", "auditors", "readers", "readers", "readers"])
+        #expect(lags.map(\.topic) == ["logs", "logs", "logs", "logs", "other"])
+        #expect(lags.map(\.partition) == [0, 1, 0, 1, 0])
+        #expect(lags.map(\.lagRecords) == [1, 0, 6, 0, 0])
+        #expect(lags[1].lagMilliseconds == 0 && lags[4].lagMilliseconds == 0)
 
         try await broker.groups.deleteGroup("auditors")
         lags = await broker.groupLags()
-        #expect(lags.map(\.topic) == ["logs", "other"])
+        #expect(lags.map(\.topic) == ["logs", "logs", "other"])
         try await broker.deleteTopic("logs")
         _ = try await broker.createTopic("logs", partitionCount: 1, settings: [:])
         lags = await broker.groupLags()
