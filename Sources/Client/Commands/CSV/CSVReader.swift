@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Foundation
 
 /// Turns the rows of a CSV file into records whose values are JSON objects of strings.
 struct CSVReader {
@@ -13,6 +14,8 @@ struct CSVReader {
     /// The names of the columns, empty for those without one; `nil` before the header.
     private var names: [String]?
     private var keyPlace: Int?
+    /// Whether the header has a space after each separator, which then belongs to no cell.
+    private var isSpaced = false
     /// The line that was read last.
     private(set) var line = 1
     /// The number of rows above the header.
@@ -98,7 +101,9 @@ struct CSVReader {
         }
     }
 
-    private mutating func takeHeader(_ cells: [String]) throws(BadInput) {
+    private mutating func takeHeader(_ written: [String]) throws(BadInput) {
+        isSpaced = written.count > 1 && written.dropFirst().allSatisfy { $0.first == " " }
+        let cells = written.map { $0.trimmingCharacters(in: .whitespaces) }
         var seen: Set<String> = []
         if let name = cells.first(where: { !$0.isEmpty && !seen.insert($0).inserted }) {
             throw BadInput(
@@ -117,7 +122,9 @@ struct CSVReader {
     private static let headerHint =
         "Correct it, or state the layout with --header-line and --separator."
 
-    private func parts(of cells: [String], _ names: [String]) throws(BadInput) -> LineFormat.Parts {
+    private func parts(of written: [String], _ names: [String]) throws(BadInput) -> LineFormat.Parts
+    {
+        let cells = written.map { isSpaced && $0.first == " " ? String($0.dropFirst()) : $0 }
         let stray = cells.indices.first {
             !cells[$0].isEmpty && ($0 >= names.count || names[$0].isEmpty)
         }

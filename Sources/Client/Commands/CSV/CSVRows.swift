@@ -10,7 +10,7 @@ struct CSVRows {
         /// Whether its quotes are wrong.
         var isMalformed = false
 
-        var filledCount: Int { cells.count { !$0.isEmpty } }
+        var filledCount: Int { cells.count { $0.contains { $0 != UInt8(ascii: " ") } } }
     }
 
     private enum State { case cellStart, plain, quoted, afterQuote }

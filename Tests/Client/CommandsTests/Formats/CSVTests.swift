@@ -27,6 +27,7 @@ struct CSVTests {
             "id,sum\n007,\"1,5\"\n8,\n", "\u{feff}id;sum\r\n007;1,5\r\n8;\r\n",
             "id\tsum\r007\t1,5\r8\t", "sep=;\r\nid;sum\r\n007;1,5\r\n8;\r\n",
             "\"id\",\"sum\"\n\"\",\"\"\n\"007\",\"1,5\"\n\n\"8\",\"\"\n,\n",
+            "id; sum\n007; 1,5\n  \n8; \n", " id ;sum \n007;1,5\n8;\n",
             "Orders, March\n\nid;sum\n007;1,5\n8;\n",
             ",Orders,,\n,,,\n,id,sum,\n,007,\"1,5\",\n,8,,\n",
         ])
