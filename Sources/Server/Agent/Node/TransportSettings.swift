@@ -56,6 +56,8 @@ enum TransportSettings {
                 onBindTCPListener: { AcceptPause.add(to: $0, logger: logger) },
                 onAcceptTCPConnection: { channel in
                     channel.eventLoop.makeCompletedFuture {
+                        try channel.syncOptions?.setOption(
+                            .recvAllocator, value: receiving(within: memory))
                         // Before the transport's handlers, to see every byte that comes in.
                         try channel.pipeline.syncOperations.addHandlers(
                             memory.stallWatch(logger),
@@ -83,6 +85,12 @@ enum TransportSettings {
                         try connection.handler(type: ControlFrameGuard.self).add(channel)
                     }
                 }))
+    }
+
+    /// The sizes of reads; a connection keeps four buffers of the last size, which no budget counts.
+    private static func receiving(within memory: ServerMemory) -> AdaptiveRecvByteBufferAllocator {
+        let sizeMax = min(max(memory.grpcRequests.limit / 4096, 16 << 10), 64 << 10)
+        return AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 2048, maximum: sizeMax)
     }
 
     private static func guardLimits(_ limits: LimitSettings) -> ConnectionGuard.Limits {
