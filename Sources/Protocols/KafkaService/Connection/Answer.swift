@@ -35,9 +35,6 @@ struct Answer: Sendable {
         }
     }
 
-    /// Closes the connection after the answer if the server is cut off from its cluster.
-    func sendAway() { loop.execute { connection.value.sendAway() } }
-
     /// Produces the answer on the connection's event loop, and completes the request with it.
     func send(_ bytes: @escaping @Sendable () -> AnswerBytes) {
         if loop.inEventLoop {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import KafkaProtocol
+internal import NIOCore
 
 /// The registration of a Kafka request: its handler and its size limit.
 struct RequestRoute: Sendable {
@@ -161,8 +162,14 @@ struct RequestRoute: Sendable {
             // itself, because long waits have deadlines.
             let task = Task {
                 let response = await handle(request, context)
-                answer.send(response, key, context.apiVersion)
-                if isHelpless?(response) == true { answer.sendAway() }
+                guard isHelpless?(response) == true else {
+                    return answer.send(response, key, context.apiVersion)
+                }
+                // In one turn of the loop, so that the client's next request cannot come between.
+                answer.loop.execute {
+                    answer.send(response, key, context.apiVersion)
+                    answer.connection.value.sendAway()
+                }
             }
             onStart?(connection, task)
         }
