@@ -34,13 +34,23 @@ def test_partitions_without_a_commit_count_in_the_lag(cluster):  # noqa: F811
     for partition in range(6):
         Client(servers[1].channel()).produce("orders", [b"x"] * 100, partition)
     commit(servers[0], "billing", "orders", 50)
+
+    def assert_lag():
+        for server in servers:
+            eventually(lambda server=server: [
+                (row["committed"], row["lag_records"])
+                for row in lag(server, "billing")["partitions"]] == [(50, 50)] + [(None, 100)] * 5)
+        for name in ("cordwood_group_total_lag_records", "cordwood_group_lag_records"):
+            eventually(lambda name=name: sum(
+                sum(metric(server, name, "billing")) for server in servers) == 550)
+
+    assert_lag()
     for server in servers:
-        eventually(lambda server=server: [
-            (row["committed"], row["lag_records"]) for row in lag(server, "billing")["partitions"]
-        ] == [(50, 50)] + [(None, 100)] * 5)
-    for name in ("cordwood_group_total_lag_records", "cordwood_group_lag_records"):
-        eventually(lambda name=name: sum(
-            sum(metric(server, name, "billing")) for server in servers) == 550)
+        server.kill()
+    for server in servers:
+        server.start()
+    cluster.wait_until_in_sync("orders")
+    assert_lag()
 
 
 def test_a_topic_gets_the_replicas_that_are_asked_for(cluster):  # noqa: F811
