@@ -9,6 +9,8 @@ struct CSVRows {
         var cells: [[UInt8]] = []
         /// Whether its quotes are wrong.
         var isMalformed = false
+        /// The number of cells in quotes.
+        var quotedCount = 0
 
         var filledCount: Int { cells.count { $0.contains { $0 != UInt8(ascii: " ") } } }
     }
@@ -45,7 +47,9 @@ struct CSVRows {
             switch (state, byte) {
             case (.quoted, Self.quote): state = .afterQuote
             case (.quoted, _): cell.append(byte)
-            case (.cellStart, Self.quote): state = .quoted
+            case (.cellStart, Self.quote):
+                state = .quoted
+                row.quotedCount += 1
             case (.afterQuote, Self.quote):
                 cell.append(byte)
                 state = .quoted
@@ -71,7 +75,8 @@ struct CSVRows {
 
     private mutating func endRow(in rows: inout [Row]) {
         endCell()
-        if row.filledCount > 0 || row.isMalformed { rows.append(row) }
+        // Spreadsheets quote no cell of an empty row, or all.
+        if row.filledCount > 0 || row.isMalformed || row.quotedCount == 1 { rows.append(row) }
         (row, pendingCount) = (Row(line: line), 0)
     }
 }

@@ -48,11 +48,13 @@ struct CSVWriter: Sendable, Equatable {
     }
 
     private func append(_ cells: [[UInt8]], to bytes: inout [UInt8]) {
+        // An import skips such a row, unless exactly one cell has quotes.
+        let isBlank = cells.joined().allSatisfy { $0 == UInt8(ascii: " ") }
         for (number, cell) in cells.map(FormulaGuard.adding).enumerated() {
             if number > 0 { bytes.append(separator) }
             // A reader may expect another separator.
             let isPlain = !cell.contains { $0 == separator || "\",;|\t\r\n".utf8.contains($0) }
-            guard !isPlain else {
+            guard !isPlain || isBlank && number == 0 else {
                 bytes += cell
                 continue
             }

@@ -105,6 +105,17 @@ struct ExportImportTests {
         #expect(after.joined().count == 300 && pairs(after) == pairs(before))
     }
 
+    @Test("keep a row of empty cells, and skip a spreadsheet's empty row")
+    func blankRows() async throws {
+        try await withCordwood(topics: ["t", "u"]) { server in
+            let values = #"{"a":"","b":""}"# + "\n" + #"{"a":" ","b":""}"# + "\n"
+            await run(server, "produce t", input: Array(values.utf8))
+            let file = await run(server, "consume t -o csv").output + ",\r\n"
+            await run(server, "produce u -i csv", input: Array(file.utf8))
+            #expect(await run(server, "consume u").output == values)
+        }
+    }
+
     @Test("name a bad line, and count the records before it")
     func badLines() async throws {
         try await withCordwood(topics: ["t"]) { server in
