@@ -115,6 +115,10 @@ public final class LogOutput: Sendable {
 
     /// Writes a record, or counts it if its message repeats too often.
     func log(_ record: LogRecord) {
+        // The operator has asked for each request.
+        if record.fields.contains(where: { $0 == ("category", .string("request")) }) {
+            return emit(record, suppressed: 0)
+        }
         let verdict = limiter.admit(record, at: record.time)
         for summary in verdict.summaries { emit(summary.record, suppressed: summary.count) }
         if verdict.isAdmitted { emit(record, suppressed: 0) }

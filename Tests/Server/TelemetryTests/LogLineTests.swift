@@ -198,6 +198,14 @@ struct RepeatLimiterTests {
         #expect(try object(lines.all[4])["msg"] as? String == "later")
     }
 
+    @Test("the lines of log.requests are never suppressed")
+    func requests() {
+        let lines = Lines()
+        let logger = lines.output(.json, limiter: RepeatLimiter(burst: 1)).logger(label: "x")
+        for _ in 0..<3 { logger.info("Produce", metadata: ["category": "request"]) }
+        #expect(lines.all.count == 3)
+    }
+
     @Test("what is still held back is told at the end")
     func flush() throws {
         let lines = Lines()
