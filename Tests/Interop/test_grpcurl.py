@@ -26,7 +26,7 @@ METHODS = {
     "cordwood.v1.ClusterService": {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
         "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions"},
-    "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "SetLogLevel"},
+    "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},
     "cordwood.v1.MemberService": {
         "ListMembers", "WatchMembers", "JoinMembers", "LeaveMembers", "ForceLeave", "SendEvent",
         "QueryMembers", "CheckReachability", "ChangeKey", "ListKeys", "GetRoundTrip"},

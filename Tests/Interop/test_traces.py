@@ -17,6 +17,7 @@ from clients import records as messages
 from cluster import Cluster
 from collector import Collector, attributes
 from kafka_clients import Confluent, Record
+from logins import ALICE, Site
 from server import environment, eventually
 
 PRODUCE = "cordwood.v1.LogService/Produce"
@@ -181,3 +182,20 @@ def test_opentelemetrys_own_variables_are_enough(binary, make_server, monkeypatc
         assert collector.spans and not collector.faults
         assert collector.resources[0]["service.name"] == "orders-log"
         assert collector.headers[0]["x-key"] == "a b"
+
+
+def test_the_requests_of_a_user_are_listed_from_all_servers(binary, tmp_path):
+    with Site(binary, tmp_path, {"telemetry.ratio": "1"}, count=3) as site:
+        for server in site.servers:
+            list(site.consume(server, ALICE))
+
+        def listed(*options):
+            return json.loads(site.run("trace", "list", "-o", "json", *options))
+
+        # A forwarded request has a span on two servers, and one row.
+        eventually(lambda: sorted(row["server"] for row in listed("--user", "alice")) == [
+            "server-1", "server-2", "server-3"])
+        rows = listed("--user", "alice")
+        assert len({row["pseudonym"] for row in rows}) == 1 and "alice" not in json.dumps(rows)
+        assert listed("--user", "alice", "-n", "1") == rows[:1]
+        assert listed("--user", "bob") == [] and len(listed("-n", "5")) == 5

@@ -16,6 +16,6 @@ struct SpanMemory: Sendable {
         oldest = (oldest + 1) % countMax
     }
 
-    /// The spans of a trace.
-    func spans(of trace: TraceID) -> [SpanRecord] { spans.filter { $0.context.trace == trace } }
+    /// The spans that meet a condition, in no order.
+    func spans(where isIncluded: (SpanRecord) -> Bool) -> [SpanRecord] { spans.filter(isIncluded) }
 }

@@ -135,7 +135,20 @@ public final class SpanRecorder: Sendable {
 
     /// The remembered spans of a trace, by start.
     public func spans(of trace: TraceID) -> [SpanRecord] {
-        state.withLock { $0.memory.spans(of: trace) }.sorted { $0.start < $1.start }
+        state.withLock { $0.memory.spans { $0.context.trace == trace } }.sorted {
+            $0.start < $1.start
+        }
+    }
+
+    /// The remembered spans of requests, the latest first.
+    ///
+    /// - Parameter attribute: One that the spans must have; `nil` for all spans.
+    package func requests(with attribute: SpanRecord.Attribute?) -> [SpanRecord] {
+        state.withLock { $0.memory.spans { $0.kind == .server } }
+            .filter { span in
+                attribute.map { wanted in span.attributes.contains { $0 == wanted } } ?? true
+            }
+            .sorted { $0.start > $1.start }
     }
 
     // MARK: Export

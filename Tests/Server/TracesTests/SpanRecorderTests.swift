@@ -61,7 +61,8 @@ import Testing
         var memory = SpanMemory(countMax: 3)
         let contexts = (0..<5).map { _ in TraceContext.root(isSampled: true) }
         for context in contexts { memory.add(span(context)) }
-        #expect(contexts.map { memory.spans(of: $0.trace).count } == [0, 0, 1, 1, 1])
+        let counts = contexts.map { context in memory.spans { $0.context == context }.count }
+        #expect(counts == [0, 0, 1, 1, 1])
     }
 
     @Test func theSpansOfATraceAreSortedByStart() {

@@ -61,7 +61,8 @@ struct SpanTree: Sendable {
         ]
     }
 
-    private static func time(_ name: String, _ duration: Duration?) -> Listing.Field {
+    /// A duration in milliseconds, with three decimals.
+    static func time(_ name: String, _ duration: Duration?) -> Listing.Field {
         let microseconds = duration.map { ($0.nanoseconds + 500) / 1000 }
         let text = microseconds.map { count in
             let fraction = "\(1000 + abs(count) % 1000)".dropFirst()
@@ -101,7 +102,7 @@ struct SpanTree: Sendable {
 
 extension Duration {
     /// The length in nanoseconds.
-    fileprivate var nanoseconds: Int64 {
+    var nanoseconds: Int64 {
         components.seconds * 1_000_000_000 + components.attoseconds / 1_000_000_000
     }
 }

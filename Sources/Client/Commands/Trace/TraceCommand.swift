@@ -15,7 +15,7 @@ struct TraceCommand: ParsableCommand {
             "cordwood trace produce orders",
             "cordwood trace show 0af7651916cd43dd8448eb211c80319c",
             "Each server keeps its last 10,000 spans."),
-        subcommands: [TraceProduceCommand.self, TraceShowCommand.self])
+        subcommands: [TraceProduceCommand.self, TraceListCommand.self, TraceShowCommand.self])
 }
 
 /// `cordwood trace produce`.

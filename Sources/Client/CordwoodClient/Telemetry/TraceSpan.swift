@@ -50,7 +50,7 @@ public struct TraceSpan: Sendable, Hashable {
 }
 
 extension TraceSpan {
-    fileprivate init(_ span: Cordwood_V1_Span) {
+    init(_ span: Cordwood_V1_Span) {
         self.init(
             id: span.spanID, parent: span.parentSpanID.isEmpty ? nil : span.parentSpanID,
             name: span.name, server: span.server, startNanoseconds: span.startTimeNs,

@@ -355,7 +355,7 @@ public nonisolated struct Cordwood_V1_ScramCredential: Sendable {
   /// The number of iterations: 4,096 to 16,384.
   public var iterations: Int32 = 0
 
-  /// Random bytes: 8 to 64.
+  /// Random bytes: 1 to 255, or 8 to 64 below feature level 9.
   public var salt: Data = Data()
 
   /// StoredKey of RFC 5802.

@@ -61,6 +61,19 @@ public enum Cordwood_V1_TelemetryService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListTraces" metadata.
+        public enum ListTraces: Sendable {
+            /// Request type for "ListTraces".
+            public typealias Input = Cordwood_V1_ListTracesRequest
+            /// Response type for "ListTraces".
+            public typealias Output = Cordwood_V1_ListTracesResponse
+            /// Descriptor for "ListTraces".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.TelemetryService"),
+                method: "ListTraces",
+                type: .unary
+            )
+        }
         /// Namespace for "SetLogLevel" metadata.
         public enum SetLogLevel: Sendable {
             /// Request type for "SetLogLevel".
@@ -79,6 +92,7 @@ public enum Cordwood_V1_TelemetryService: Sendable {
             GetFigures.descriptor,
             DescribeStorage.descriptor,
             GetTrace.descriptor,
+            ListTraces.descriptor,
             SetLogLevel.descriptor
         ]
     }
@@ -164,6 +178,25 @@ extension Cordwood_V1_TelemetryService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetTraceRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetTraceResponse>
+
+        /// Handle the "ListTraces" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+        /// > reveals the pseudonyms of users.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListTracesRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListTracesResponse` messages.
+        func listTraces(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListTracesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListTracesResponse>
 
         /// Handle the "SetLogLevel" method.
         ///
@@ -251,6 +284,25 @@ extension Cordwood_V1_TelemetryService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetTraceResponse>
 
+        /// Handle the "ListTraces" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+        /// > reveals the pseudonyms of users.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListTracesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListTracesResponse` message.
+        func listTraces(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListTracesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListTracesResponse>
+
         /// Handle the "SetLogLevel" method.
         ///
         /// > Source IDL Documentation:
@@ -335,6 +387,25 @@ extension Cordwood_V1_TelemetryService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_GetTraceResponse
 
+        /// Handle the "ListTraces" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+        /// > reveals the pseudonyms of users.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListTracesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListTracesResponse` to respond with.
+        func listTraces(
+            request: Cordwood_V1_ListTracesRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListTracesResponse
+
         /// Handle the "SetLogLevel" method.
         ///
         /// > Source IDL Documentation:
@@ -393,6 +464,17 @@ extension Cordwood_V1_TelemetryService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_TelemetryService.Method.ListTraces.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListTracesRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListTracesResponse>(),
+            handler: { request, context in
+                try await self.listTraces(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_TelemetryService.Method.SetLogLevel.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_SetLogLevelRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_SetLogLevelResponse>(),
@@ -436,6 +518,17 @@ extension Cordwood_V1_TelemetryService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_GetTraceResponse> {
         let response = try await self.getTrace(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func listTraces(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListTracesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListTracesResponse> {
+        let response = try await self.listTraces(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -489,6 +582,19 @@ extension Cordwood_V1_TelemetryService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_GetTraceResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_GetTraceResponse>(
             message: try await self.getTrace(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listTraces(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListTracesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListTracesResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListTracesResponse>(
+            message: try await self.listTraces(
                 request: request.message,
                 context: context
             ),
@@ -591,6 +697,30 @@ extension Cordwood_V1_TelemetryService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_GetTraceResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_GetTraceResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListTraces" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+        /// > reveals the pseudonyms of users.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListTracesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListTracesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListTracesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listTraces<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListTracesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListTracesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListTracesResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListTracesResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "SetLogLevel" method.
@@ -740,6 +870,41 @@ extension Cordwood_V1_TelemetryService {
             )
         }
 
+        /// Call the "ListTraces" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+        /// > reveals the pseudonyms of users.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListTracesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListTracesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListTracesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listTraces<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListTracesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListTracesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListTracesResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListTracesResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_TelemetryService.Method.ListTraces.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "SetLogLevel" method.
         ///
         /// > Source IDL Documentation:
@@ -861,6 +1026,36 @@ extension Cordwood_V1_TelemetryService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetTraceRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetTraceResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListTraces" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+    /// > reveals the pseudonyms of users.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListTracesRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listTraces<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListTracesRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListTracesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listTraces(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListTracesRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListTracesResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -992,6 +1187,40 @@ extension Cordwood_V1_TelemetryService.ClientProtocol {
             metadata: metadata
         )
         return try await self.getTrace(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListTraces" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the latest traced requests that the servers remember. Requires alter on the cluster, since it
+    /// > reveals the pseudonyms of users.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listTraces<Result>(
+        _ message: Cordwood_V1_ListTracesRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListTracesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListTracesRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listTraces(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -460,6 +460,44 @@ public nonisolated struct Cordwood_V1_GetTraceResponse: Sendable {
   public init() {}
 }
 
+/// The traced requests to return.
+public nonisolated struct Cordwood_V1_ListTracesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name of the user whose requests are returned. Empty for all requests.
+  public var user: String = String()
+
+  /// The most requests to return, up to 1000. 0 means 20.
+  public var limit: Int32 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// Traced requests.
+public nonisolated struct Cordwood_V1_ListTracesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The span of each request, the latest first. A request that was forwarded appears once.
+  public var spans: [Cordwood_V1_Span] = []
+
+  /// The attributes that identify the user in spans, such as "enduser.pseudo.id=5f0c…". There are several if
+  /// the servers have different keys or settings.
+  public var userAttributes: [String] = []
+
+  /// The numbers of the servers that did not respond.
+  public var missingServers: [Int32] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 /// A span: an operation with a beginning and an end, as OpenTelemetry defines it.
 public nonisolated struct Cordwood_V1_Span: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1309,6 +1347,81 @@ nonisolated extension Cordwood_V1_GetTraceResponse: SwiftProtobuf.Message, Swift
 
   public static func ==(lhs: Cordwood_V1_GetTraceResponse, rhs: Cordwood_V1_GetTraceResponse) -> Bool {
     if lhs.spans != rhs.spans {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListTracesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListTracesRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{1}limit\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.user) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.limit) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.user.isEmpty {
+      try visitor.visitSingularStringField(value: self.user, fieldNumber: 1)
+    }
+    if self.limit != 0 {
+      try visitor.visitSingularInt32Field(value: self.limit, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListTracesRequest, rhs: Cordwood_V1_ListTracesRequest) -> Bool {
+    if lhs.user != rhs.user {return false}
+    if lhs.limit != rhs.limit {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListTracesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListTracesResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}spans\0\u{3}user_attributes\0\u{3}missing_servers\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.spans) }()
+      case 2: try { try decoder.decodeRepeatedStringField(value: &self.userAttributes) }()
+      case 3: try { try decoder.decodeRepeatedInt32Field(value: &self.missingServers) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.spans.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.spans, fieldNumber: 1)
+    }
+    if !self.userAttributes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.userAttributes, fieldNumber: 2)
+    }
+    if !self.missingServers.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.missingServers, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListTracesResponse, rhs: Cordwood_V1_ListTracesResponse) -> Bool {
+    if lhs.spans != rhs.spans {return false}
+    if lhs.userAttributes != rhs.userAttributes {return false}
+    if lhs.missingServers != rhs.missingServers {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -32,6 +32,55 @@ extension TelemetryServiceProvider {
             }
         }
     }
+
+    func listTraces(
+        request: ServerRequest<Cordwood_V1_ListTracesRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListTracesResponse> {
+        try await answer {
+            let (answers, missing) = try await serviceContext.askAll(request, context, for: .alter)
+            {
+                try Cordwood_V1_ListTracesResponse($0, at: $1)
+            }
+            let spans = answers.flatMap(\.spans).sorted { $0.startTimeNs > $1.startTimeNs }
+            // The span of a forwarded request is a part of the span of the first server.
+            let ids = Set(spans.map(\.spanID))
+            return .with {
+                $0.spans = Array(
+                    spans.filter { !ids.contains($0.parentSpanID) }.prefix(request.message.count))
+                $0.userAttributes = Set(answers.flatMap(\.userAttributes)).sorted()
+                $0.missingServers = missing.map { Int32(clamping: $0) }
+            }
+        }
+    }
+}
+
+extension Cordwood_V1_ListTracesRequest {
+    fileprivate static let limitMax: Int32 = 1000
+
+    fileprivate var count: Int { limit == 0 ? 20 : Int(limit) }
+}
+
+extension Cordwood_V1_ListTracesResponse {
+    /// The requests that one server remembers.
+    fileprivate init(_ request: Cordwood_V1_ListTracesRequest, at broker: Broker) throws(Fault) {
+        self.init()
+        let limitMax = Cordwood_V1_ListTracesRequest.limitMax
+        guard (0...limitMax).contains(request.limit) else {
+            throw Fault(
+                .invalidArgument, "the limit must be 1 to \(limitMax), not \(request.limit)")
+        }
+        let traces = broker.requests.traces
+        let user = request.user.isEmpty ? nil : traces.userID(request.user)
+        guard user != nil || request.user.isEmpty else {
+            throw Fault(
+                .invalidArgument, "spans do not identify users: telemetry.user_id is off",
+                hint: "Set it to hashed or plain on all servers.")
+        }
+        userAttributes = user.map { ["\($0.key)=\($0.value)"] } ?? []
+        spans = traces.requests(with: user).prefix(request.count).map {
+            Cordwood_V1_Span($0, at: broker.nodeID)
+        }
+    }
 }
 
 extension Cordwood_V1_Span {

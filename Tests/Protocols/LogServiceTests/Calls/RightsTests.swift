@@ -207,6 +207,8 @@ struct RightsTests {
             .cluster(
                 .describe,
                 Cordwood_V1_GetTraceRequest.with { $0.traceID = String(repeating: "a", count: 32) })
+        case "cordwood.v1.TelemetryService/ListTraces":
+            .cluster(.alter, Cordwood_V1_ListTracesRequest())
         case "cordwood.v1.TelemetryService/SetLogLevel":
             .cluster(.alter, Cordwood_V1_SetLogLevelRequest())
         default: nil
