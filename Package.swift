@@ -316,7 +316,8 @@ let package = Package(
             "Client/CordwoodClient",
             [
                 "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", "Bytes",
-                "GoAway", grpcCore, grpcTransport, grpcProtobuf, nioCore, deque, logging, lifecycle,
+                "GoAway", grpcCore, grpcTransport, grpcProtobuf, nioCore, nioPosix, deque, logging,
+                lifecycle,
             ]),
         module(
             "Client/CordwoodTesting",

@@ -163,8 +163,19 @@ struct ClientOptions: ParsableArguments {
     func withClient<Value>(
         in session: Session, _ body: (CordwoodClient) async throws -> Value
     ) async throws -> Value {
-        try await CordwoodClient.withClient(
-            configuration(in: session), logger: logger(in: session), body)
+        let (configuration, logger) = (try configuration(in: session), logger(in: session))
+        do {
+            return try await CordwoodClient.withClient(configuration, logger: logger, body)
+        } catch let error as CordwoodError where error.code == .unreachable && !error.isUnsent {
+            guard let found = await PortProbe.find(configuration, logger: logger) else {
+                throw error
+            }
+            let port = found == .kafka ? "a Kafka port" : "an HTTP port, such as the console's"
+            throw Fault(
+                .unreachable,
+                "\(configuration.server) is \(port); this command needs the gRPC port",
+                hint: "Specify listen.grpc.address with --server; its default port is 8400.")
+        }
     }
 
     private func logger(in session: Session) -> Logger {

@@ -89,7 +89,7 @@ extension CordwoodError {
     var leavesOutcomeOpen: Bool { isLoss || code == .notLeader || code == .storageFailed }
 
     /// Whether the request has certainly not reached a server.
-    var isUnsent: Bool {
+    package var isUnsent: Bool {
         code == .unreachable
             && (transportText.hasSuffix(Self.refusal) || isFromClosing
                 || message.hasPrefix("the server takes no calls yet"))
