@@ -37,7 +37,7 @@ struct MembershipReview {
         let total = max(Int(expected ?? 0), joined + promised)
         guard joined < total else { return nil }
         return ClusterProblem(
-            .notAdmitted, "only \(joined) of the \(total) servers of cluster.expect have joined",
+            .notAdmitted, "only \(joined) of the \(total) expected servers have joined",
             remedy: "Wait. If the other servers do not join, check their logs.")
     }
 
@@ -74,9 +74,10 @@ struct MembershipReview {
             else { return nil }
             return ClusterProblem(
                 .notAdmitted, isWarning: true,
-                "server \(server.number) (\(member.name)) was removed but is still running at "
-                    + member.address,
-                remedy: "Stop it. With an empty data directory, it joins as a new server.")
+                "server \(server.number) (\(member.name)) was removed, but gossip still lists it "
+                    + "at \(member.address)",
+                remedy: "If it is running, stop it; otherwise wait until gossip has noticed. With "
+                    + "an empty data directory, it joins as a new server.")
         }
     }
 

@@ -72,8 +72,9 @@ package final class LeaderChanges {
         }
         context.wait(atMost: milliseconds) { [self] in
             groups.map { $0.count <= transferred.count && transferred.isSuperset(of: $0) } ?? false
-        } then: { _ in
+        } then: { [context] _ in
             // The others elect leaders for the rest when this server is gone.
+            context.outputs.append(.tell(context.view.connections, .stopping))
             completion(.success(()))
         }
     }

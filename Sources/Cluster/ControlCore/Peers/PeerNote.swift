@@ -15,6 +15,8 @@ package enum PeerNote: Sendable, Equatable {
     case capacity(ServerCapacity)
     /// Kind 4: an i64 of milliseconds since the Unix epoch.
     case clock(Timestamp)
+    /// Kind 5, without content: the sender has handed its groups over, and stops.
+    case stopping
 
     package var encoded: (kind: UInt16, payload: [UInt8]) {
         var bytes: [UInt8] = []
@@ -30,6 +32,7 @@ package enum PeerNote: Sendable, Equatable {
         case .clock(let wall):
             bytes.appendBigEndian(wall.rawValue)
             return (4, bytes)
+        case .stopping: return (5, [])
         }
     }
 
@@ -46,6 +49,7 @@ package enum PeerNote: Sendable, Equatable {
                         totalBytes: try reader.size(), freeBytes: try reader.size(),
                         replicaBytes: try reader.size(), replicasMax: Int(try reader.size())))
             case 4: self = .clock(Timestamp(milliseconds: try reader.integer()))
+            case 5: self = .stopping
             default: return nil
             }
         } catch {

@@ -78,6 +78,8 @@ package struct ClusterView: Sendable {
     private var connected: Set<UInt32> = []
     /// The times at which connections were lost.
     private var losses: [UInt32: Int64] = [:]
+    /// Servers that have announced their stop, and have not connected again.
+    private var stopped: Set<UInt32> = []
     /// Servers that refuse records because their disks are full.
     private var full: Set<UInt32> = []
     private var leaders: [GroupID: Leader] = [:]
@@ -108,6 +110,7 @@ package struct ClusterView: Sendable {
         switch change {
         case .connected(let server):
             connected.insert(server)
+            stopped.remove(server)
             refusals.forgetOldCopy(of: server)
             if relayedServers.remove(server) != nil {
                 relayed = relayed.filter { $0.value.server != server }
@@ -138,6 +141,7 @@ package struct ClusterView: Sendable {
             set(Leader(server: server, term: note.term), note.inSync, of: note.group, at: now)
         case .room(let isFull): setFull(server, isFull)
         case .capacity(let capacity): capacities[server] = capacity
+        case .stopping: stopped.insert(server)
         case .clock: break
         }
     }
@@ -236,9 +240,10 @@ package struct ClusterView: Sendable {
         isConnected(server) ? nil : now - (losses[server] ?? start)
     }
 
-    /// Whether a server runs as far as this one knows, or did a moment ago.
+    /// Whether a server runs as far as this one knows, or was lost without notice a moment ago.
     package func isExpected(_ server: UInt32, at now: Int64) -> Bool {
-        isRelayed(server) || silence(of: server, at: now).map { $0 < Self.returnTime } ?? true
+        guard !isRelayed(server), let silence = silence(of: server, at: now) else { return true }
+        return silence < Self.returnTime && !stopped.contains(server)
     }
 
     /// Whether this server reaches a majority of the metadata log's voters; `true` before it knows

@@ -77,9 +77,8 @@ extension RequestHandlers {
     ) -> [ConfigEntry] {
         let unset = KafkaSettings()
         let unsetBroker = BrokerSettings()
-        let rack = broker.servers.first { $0.number == broker.serverNumber }?.rack ?? ""
         let entries = [
-            entry("broker.rack", .string, rack, "", "The rack of this broker."),
+            entry("broker.rack", .string, settings.rack, "", "The rack of this broker."),
             entry("node.id", .int, "\(brokerID)", nil, "The id of this broker."),
             entry("broker.id", .int, "\(brokerID)", nil, "The id of this broker."),
             entry(

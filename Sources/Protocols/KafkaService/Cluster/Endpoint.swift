@@ -57,7 +57,8 @@ extension RequestHandlers {
     ) -> [Endpoint] {
         let servers = broker.servers
         guard servers.count > 1 else {
-            return [Endpoint(id: brokerID, address: advertised, rack: servers.first?.kafkaRack)]
+            let rack = settings.rack.isEmpty ? nil : settings.rack
+            return [Endpoint(id: brokerID, address: advertised, rack: rack)]
         }
         let isCutOff = !broker.reachesCluster
         let named = servers.filter {

@@ -6,6 +6,8 @@ public import Sasl
 public struct KafkaSettings: Sendable {
     /// The cluster id for clients: 22 characters of base64, as Kafka encodes a UUID.
     public var clusterID = ""
+    /// The rack of this server; empty if it has none.
+    package var rack = ""
     /// The address for clients to connect to; `nil` for the address that each client has used
     /// already.
     ///

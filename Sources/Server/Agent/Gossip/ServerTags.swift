@@ -23,7 +23,7 @@ struct ServerTags: Sendable {
     var peersAdvertise = ""
     /// The server's number, cluster and start, if it replicates.
     var membership: StoreMembership?
-    /// `cluster.expect`.
+    /// `cluster.expect`, or the servers of a development cluster.
     var expectedServers = 0
 
     /// Returns the tags.

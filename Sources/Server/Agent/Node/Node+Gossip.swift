@@ -22,6 +22,7 @@ extension ServerTags {
             grpcAdvertise: settings.listen.grpcAdvertise, kafka: addresses.kafka,
             kafkaAdvertise: settings.listen.kafkaAdvertise, peers: addresses.peers,
             peersAdvertise: settings.listen.peersAdvertise,
-            membership: parts.cluster?.membership, expectedServers: settings.expectedServers)
+            membership: parts.cluster?.membership,
+            expectedServers: max(settings.expectedServers, settings.foundingServers))
     }
 }

@@ -21,6 +21,7 @@ extension Settings {
     func kafkaService(clusterID: String, named port: NamedKafkaPort? = nil) -> KafkaSettings {
         var service = KafkaSettings()
         service.clusterID = clusterID
+        service.rack = rack
         service.autoCreateTopics = kafka.autoCreateTopics
         service.saslMechanisms = port?.saslMechanisms ?? kafka.saslMechanisms
         service.listenerName = port?.name

@@ -82,7 +82,7 @@ extension Broker {
         try clusterAdmin.lostServerNumber(named: text)
     }
 
-    /// Whether a server runs as far as this one knows, or did within the last 10 s.
+    /// Whether a server runs as far as this one knows, or was lost without notice within the last 10 s.
     public func isExpected(_ server: ServerDescription) -> Bool {
         let now = view.now()
         return view.read { $0.isExpected(server.number, at: now) }

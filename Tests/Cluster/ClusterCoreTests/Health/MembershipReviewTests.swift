@@ -72,7 +72,10 @@ struct MembershipReviewTests {
         state.apply(.server(.remove(3)))
         #expect([0, 1, 2, 3, 4].filter(state.hasRemoved) == [3])
         let found = problems(.notAdmitted, state, [member("c", tags(3)), member("d", tags(4))])
-        #expect(found.map(\.message) == ["server 3 (c) was removed but is still running at c:8401"])
+        #expect(
+            found.map(\.message) == [
+                "server 3 (c) was removed, but gossip still lists it at c:8401"
+            ])
     }
 
     @Test("a copy is named once, whichever servers have refused it")

@@ -202,13 +202,13 @@ struct PeerBytesTests {
                 .capacity(capacity), 3,
                 "0000000000000001 0000000000000002 0000000000000003 0000000000000004"
             ),
-            (.clock(Timestamp(milliseconds: 258)), 4, "0000000000000102"),
+            (.clock(Timestamp(milliseconds: 258)), 4, "0000000000000102"), (.stopping, 5, ""),
         ]
         for (note, kind, hex) in notes {
             let golden = GoldenPayload(hex)
             #expect(note.encoded == (kind, golden.bytes))
             #expect(PeerNote(kind: kind, payload: golden.bytes) == note)
-            #expect(PeerNote(kind: 5, payload: golden.bytes) == nil)
+            #expect(PeerNote(kind: 6, payload: golden.bytes) == nil)
             // Only an explicit 0 means a full disk.
             for bytes in golden.truncations where kind != 2 {
                 #expect(

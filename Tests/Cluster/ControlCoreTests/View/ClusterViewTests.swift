@@ -82,6 +82,17 @@ struct ClusterViewTests {
         #expect(view.isExpected(3, at: end))
     }
 
+    @Test("a server that has announced its stop is not expected back, until it has connected again")
+    func stopped() {
+        var view = view(after: .note(.stopping, from: 2))
+        #expect(view.isExpected(2, at: 0))
+        view.apply(.disconnected(2), at: 0)
+        #expect(!view.isExpected(2, at: 0))
+        view.apply(.connected(2), at: 1)
+        view.apply(.disconnected(2), at: 2)
+        #expect(view.isExpected(2, at: 2))
+    }
+
     @Test("a server is silent from the loss of its connection until the next one")
     func silence() {
         var view = view(at: 5)
