@@ -79,8 +79,8 @@ extension ErrorCode {
             )
         case .invalidBatch:
             (
-                "A batch does not follow the RecordBatch v2 format, or lacks a key.",
-                "The producer encoded the batch incorrectly, or the topic is compacted.",
+                "A batch does not follow the RecordBatch v2 format, or its topic refuses a record.",
+                "The producer encoded the batch incorrectly, or a record lacks a key or has a timestamp out of range.",
                 "Correct the problem described in the message. A compacted topic requires a key in each record."
             )
         case .corruptBatch:

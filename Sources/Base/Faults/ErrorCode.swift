@@ -94,8 +94,8 @@ public struct Fault: Error, Sendable, Equatable, CustomStringConvertible {
     public var hint: String?
     /// The offsets that can be read, for ``ErrorCode/offsetOutOfRange``.
     public var validOffsets: Range<Int64>?
-    /// The positions in their batch of the records that lack a key.
-    package var keylessRecords: [Int] = []
+    /// The records for which a batch was refused.
+    package var refusedRecords: [RefusedRecord] = []
 
     /// A fault with these values.
     public init(

@@ -86,6 +86,10 @@ public struct TopicSettings: Sendable, Equatable {
 
     /// `message.timestamp.type`.
     public var timestampType: TimestampType = .createTime
+    /// `message.timestamp.before.max.ms`.
+    package var timestampBeforeMax = Int64.max
+    /// `message.timestamp.after.max.ms`.
+    package var timestampAfterMax = Int64.max
     /// `compression.type`.
     public var compression: Compression = .producer
 

@@ -27,7 +27,8 @@ struct TopicSettingsTests {
             ("compression.type", "brotli", "producer, uncompressed, gzip, snappy, lz4, zstd"),
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
             ("remote.storage.enable", "true", "local disk"),
-            ("message.timestamp.before.max.ms", "1", "any timestamp"),
+            ("message.timestamp.difference.max.ms", "1", "replace it"),
+            ("message.timestamp.before.max.ms", "-1", "0s or more"),
             ("min.insync.replicas", "5", "1 to 4"),
             ("unclean.leader.election.enable", "true", "a majority of the replicas"),
         ])

@@ -27,7 +27,9 @@ public struct ScramCredential: Sendable, Equatable {
     /// The iterations that are accepted: Kafka's range.
     public static let iterationsRange = 4096...16_384
     /// The bytes of a salt that are accepted.
-    public static let saltRange = 8...64
+    public static let saltRange = 1...255
+    /// The bytes of a salt that releases before feature level 9 accept.
+    package static let earlierSaltRange = 8...64
 
     /// A credential with these values.
     public init(

@@ -13,7 +13,7 @@ public struct TopicSettingsReview: Sendable {
     public init(of survey: ClusterSurvey) {
         self.survey = survey
         configured = survey.numbers.compactMap { server in
-            survey.report(of: server)?.topicDefaults.map { (server, $0) }
+            survey.report(of: server)?.topicDefaults.map { (server, TopicDefaults.completed($0)) }
         }
     }
 
@@ -80,7 +80,8 @@ public struct TopicSettingsReview: Sendable {
         configured.compactMap { server, entries in
             let own = TopicDefaults.differences(of: entries, from: survey.cluster)
             guard !own.isEmpty else { return nil }
-            let recorded = Self.text(survey.cluster.topicDefaults, named: own.map(\.name))
+            let recorded = Self.text(
+                TopicDefaults.completed(survey.cluster.topicDefaults), named: own.map(\.name))
             return ClusterProblem(
                 .defaultsDiffer, isWarning: true,
                 "\(survey.name(server)) is configured with the topic defaults \(Self.text(own)), "

@@ -31,6 +31,8 @@ public struct EffectiveSettings: Sendable, Equatable {
         values.suspendsCompaction = true
     }
 
+    mutating func set(policy: TopicSettings.CleanupPolicy) { values.cleanupPolicy = policy }
+
     mutating func suspendRetention() {
         values.retentionMilliseconds = -1
         values.retentionBytes = -1

@@ -24,12 +24,14 @@ public struct TopicDefaults: Sendable, Equatable {
     /// The defaults that act on a server.
     ///
     /// These are the cluster's once it has recorded them. Until then a server follows its
-    /// configuration, but does not apply its retention while there are other servers: they may be
-    /// configured to keep more.
+    /// configuration, but does not apply its retention or compaction while there are other servers: they
+    /// may be configured to keep more.
     public init(of cluster: ClusterState, configured: TopicDefaults) {
         guard !cluster.topicDefaults.isEmpty else {
             self = configured
-            if cluster.servers.count > 1 { base.suspendRetention() }
+            guard cluster.servers.count > 1 else { return }
+            base.suspendRetention()
+            if settings.cleanupPolicy != .delete { base.set(policy: .neither) }
             return
         }
         self.init()
@@ -49,6 +51,8 @@ public struct TopicDefaults: Sendable, Equatable {
     /// The settings of a topic.
     public func settings(of topic: ClusterState.Topic) -> EffectiveSettings {
         var settings = base
+        // Their records have no keys, or are removed by their owners.
+        if TopicName.isInternal(topic.name) { settings.set(policy: .delete) }
         settings.apply(topic.overrides)
         return settings
     }
@@ -64,9 +68,24 @@ public struct TopicDefaults: Sendable, Equatable {
     public static func differences(
         of configured: [TopicOverride], from cluster: ClusterState
     ) -> [TopicOverride] {
-        configured.filter { own in
-            cluster.topicDefaults.contains { $0.name == own.name && $0.value != own.value }
+        guard !cluster.topicDefaults.isEmpty else { return [] }
+        let recorded = completed(cluster.topicDefaults)
+        return configured.filter { own in
+            recorded.contains { $0.name == own.name && $0.value != own.value }
         }
+    }
+
+    /// Entries with the built-in values of the defaults that an earlier release did not have.
+    static func completed(_ entries: [TopicOverride]) -> [TopicOverride] {
+        TopicDefaults().entries.merged(set: entries)
+    }
+
+    /// The feature level that entries need.
+    ///
+    /// Earlier releases would apply a default of `cleanup.policy` to the internal topics too.
+    package static func featureLevel(of entries: [TopicOverride]) -> UInt16 {
+        entries.contains { $0.name == TopicSettingDefinition.policyName && $0.value != "delete" }
+            ? ClusterState.topicRulesLevel : 0
     }
 
     /// The entries that a cluster is to record for a change; a reset restores the built-in value.

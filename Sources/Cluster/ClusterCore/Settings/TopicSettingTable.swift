@@ -9,10 +9,18 @@ enum TopicSettingTable {
     private typealias Row = TopicSettingDefinition
 
     static var rows: [TopicSettingDefinition] {
-        effective + cleanup + guarantees + ignored + constants
+        effective + cleanup + timestamps + guarantees + ignored + constants
     }
 
     private static let effective: [Row] = [
+        Row(
+            Row.policyName, .list(["compact", "delete"]), .word(\.cleanupPolicy), kafka: .list,
+            brokerName: "log.cleanup.policy", featureLevel: ClusterState.settingsLevel,
+            earlier: .words(["delete"]),
+            """
+            Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: \
+            keep the latest record of each key; every record must have a key.
+            """),
         Row(
             "compression.type", .words(TopicSettings.Compression.allCases.map(\.rawValue)),
             .word(\.compression), kafka: .string,
@@ -71,13 +79,6 @@ enum TopicSettingTable {
     /// These have no configurable defaults: all replicas must agree on them at any feature level.
     private static let cleanup: [Row] = [
         compaction(
-            "cleanup.policy", .list(["compact", "delete"]), .word(\.cleanupPolicy), .list,
-            "log.cleanup.policy",
-            """
-            Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: \
-            keep the latest record of each key; every record must have a key.
-            """),
-        compaction(
             "delete.retention.ms", .duration(0...Int64.max), .number(\.tombstoneRetention), .long,
             "log.cleaner.delete.retention.ms",
             "How long a tombstone is retained after all replicas have been compacted past it."),
@@ -96,6 +97,28 @@ enum TopicSettingTable {
             "min.compaction.lag.ms", .duration(0...Int64.max), .number(\.compactionLagMin), .long,
             "log.cleaner.min.compaction.lag.ms",
             "Minimum age of a record before it can be compacted."),
+    ]
+
+    private static let timestamps: [Row] = [
+        // Earlier releases store Kafka 4's default of an hour too.
+        Row(
+            "message.timestamp.after.max.ms", .duration(0...Int64.max),
+            .number(\.timestampAfterMax), role: .compatibility, kafka: .long,
+            brokerName: "log.message.timestamp.after.max.ms",
+            featureLevel: ClusterState.topicRulesLevel, earlier: .words([endless, "3600000"]),
+            """
+            With CreateTime, a batch is rejected if a timestamp is ahead of the leader's clock by \
+            more than this.
+            """),
+        Row(
+            "message.timestamp.before.max.ms", .duration(0...Int64.max),
+            .number(\.timestampBeforeMax), role: .compatibility, kafka: .long,
+            brokerName: "log.message.timestamp.before.max.ms",
+            featureLevel: ClusterState.topicRulesLevel, earlier: .words([endless]),
+            """
+            With CreateTime, a batch is rejected if a timestamp is behind the leader's clock by \
+            more than this.
+            """),
     ]
 
     private static let guarantees: [Row] = [
@@ -167,14 +190,8 @@ enum TopicSettingTable {
     /// Settings whose other values would promise something that the server does not do.
     private static let constants: [Row] = [
         fixed(
-            "message.timestamp.after.max.ms", endless, .long, "log.message.timestamp.after.max.ms",
-            times, newerDefault: "3600000"),
-        fixed(
-            "message.timestamp.before.max.ms", endless, .long,
-            "log.message.timestamp.before.max.ms", times),
-        fixed(
             "message.timestamp.difference.max.ms", endless, .long,
-            "log.message.timestamp.difference.max.ms", times, isInKafka: false),
+            "log.message.timestamp.difference.max.ms", replaced, isInKafka: false),
         fixed("remote.storage.enable", "false", .boolean, nil, tiers),
         fixed("unclean.leader.election.enable", "false", .boolean, nil, majority),
     ]
@@ -191,8 +208,8 @@ enum TopicSettingTable {
         "The server's leader.replication.throttled.rate applies to all topics."
 
     private static let majority = "a majority of the replicas has every acknowledged record"
+    private static let replaced = "message.timestamp.before.max.ms and .after.max.ms replace it"
     private static let tiers = "all records are stored on local disk"
-    private static let times = "records with any timestamp are accepted"
 
     /// A setting of compaction, of which earlier releases accept only the default.
     private static func compaction(
@@ -221,18 +238,14 @@ enum TopicSettingTable {
 
     /// A setting of Kafka's that has one value for every topic.
     ///
-    /// - Parameters:
-    ///   - reason: The reason why other values are refused.
-    ///   - newerDefault: Kafka 4's default, which is accepted too since copied settings carry it.
+    /// - Parameter reason: The reason why other values are refused.
     private static func fixed(
         _ name: String, _ value: String, _ type: Row.KafkaType, _ brokerName: String?,
-        _ reason: String, newerDefault: String? = nil, isInKafka: Bool = true
+        _ reason: String, isInKafka: Bool = true
     ) -> Row {
-        let note = newerDefault.map { " Kafka 4's default, \($0), is accepted and has no effect." }
-        return Row(
-            name, .fixed([value, newerDefault].compactMap { $0 }, reason: reason),
+        Row(
+            name, .fixed([value], reason: reason),
             Row.Field(read: { _ in value }, write: { _, _ in }), role: .compatibility, kafka: type,
-            brokerName: brokerName, hasEffect: false, isInKafka: isInKafka,
-            "Fixed: \(reason).\(note ?? "")")
+            brokerName: brokerName, hasEffect: false, isInKafka: isInKafka, "Fixed: \(reason).")
     }
 }

@@ -36,8 +36,11 @@ extension ClusterState {
     public static let listenersLevel: UInt16 = 7
     /// The feature level from which groups use the consumer protocol (KIP-848) and have settings.
     public static let consumerGroupsLevel: UInt16 = 8
+    /// The feature level from which topics limit timestamps, `cleanup.policy` has a default, and SCRAM
+    /// salts have any length.
+    package static let topicRulesLevel: UInt16 = 9
     /// The highest feature level that this release knows.
-    public static let knownLevel = consumerGroupsLevel
+    public static let knownLevel = topicRulesLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -36,6 +36,7 @@ package final class DefaultsChanges {
                 hint: "Change topics.default.* in its configuration, and restart the server.")
         }
         let changes = TopicSettingDefinition.normalized(changes)
+        try checkLevel(of: changes)
         try gate.check(changes)
         let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
@@ -85,6 +86,12 @@ package final class DefaultsChanges {
         }
     }
 
+    private func checkLevel(of entries: [TopicOverride]) throws(Fault) {
+        try gate.require(
+            TopicDefaults.featureLevel(of: entries), for: "a default of cleanup.policy",
+            else: .invalidSetting)
+    }
+
     private func entries(after call: DefaultsCall) throws(Fault) -> [TopicOverride] {
         try TopicDefaults.entries(
             of: context.state, configured: context.settings.topicDefaults, set: call.set,
@@ -97,9 +104,11 @@ package final class DefaultsChanges {
         _ decide: @escaping () throws(Fault) -> [TopicOverride]?
     ) {
         // One attempt, in the term of the decision: no other controller can come in between.
-        proposals.offer { [metadata] _ throws(Fault) in
+        proposals.offer { [self] _ throws(Fault) in
             guard metadata.isControlling else { throw Proposals.noController }
-            return try decide().map { [.topic(.setDefaults($0))] } ?? []
+            guard let entries = try decide() else { return [] }
+            try checkLevel(of: entries)
+            return [.topic(.setDefaults(entries))]
         } then: { [metadata] result in
             if case .success(let outcomes) = result, case .refused(let fault)? = outcomes.first {
                 return completion(.failure(fault))

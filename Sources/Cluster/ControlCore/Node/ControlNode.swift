@@ -27,6 +27,7 @@ package final class ControlNode {
     package let moves: PartitionMoves
     package let throttles: ThrottleChanges
     package let groups: GroupChanges
+    package let access: AccessChanges
     package let leaders: LeaderChanges
     package let stopping: StopGate
     package let entry: ClusterEntry
@@ -77,6 +78,7 @@ package final class ControlNode {
         moves = PartitionMoves(context, servers, gate)
         throttles = ThrottleChanges(context, proposals, gate)
         groups = GroupChanges(proposals, gate)
+        access = AccessChanges(proposals, gate)
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)

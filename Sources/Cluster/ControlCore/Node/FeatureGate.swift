@@ -17,6 +17,9 @@ final class FeatureGate {
     init(_ context: ControlContext) throws(Fault) {
         self.context = context
         marked = try context.directory.readFeatureLevel()
+        // A configured default acts without an event.
+        guard !context.settings.layout.hasPeers else { return }
+        try mark(TopicDefaults.featureLevel(of: context.settings.topicDefaults.entries))
     }
 
     /// The highest level that features may require: the cluster's, or any without a cluster.

@@ -17,14 +17,22 @@ extension Fault {
             self.init(.unsupportedCompression, error.description)
         case .decompression(.overLimit):
             self.init(.batchTooLarge, error.description)
-        case .missingKey(let index):
-            self.init(.invalidBatch, error.description, hint: "Give each record a key.")
-            keylessRecords = [index]
         case .outOfMemory:
             self.init(.overloaded, error.description)
         default:
             self.init(.invalidBatch, error.description)
         }
+    }
+
+    /// The fault for records that break the rules of their topic; there is at least one.
+    package init(_ violations: [RecordRules.Violation]) {
+        let records = violations.map(RefusedRecord.init)
+        self.init(
+            .invalidBatch, records[0].reason,
+            hint: records[0].hasInvalidTimestamp
+                ? "Check the producer's clock, and the topic's message.timestamp.* settings."
+                : "Give each record a key.")
+        refusedRecords = records
     }
 
     /// The fault for a batch that does not follow its producer's last one.
@@ -86,6 +94,26 @@ extension Fault {
         case .permission, .readOnly, .notFound, .exists, .replaced: .dataDirectoryUnusable
         case .descriptors, .memory: .overloaded
         case .inputOutput, .other: .storageFailed
+        }
+    }
+}
+
+extension RefusedRecord {
+    fileprivate init(_ violation: RecordRules.Violation) {
+        switch violation {
+        case .missingKey(let index):
+            self.init(
+                index: index, reason: BatchError.missingKey(at: index).description,
+                hasInvalidTimestamp: false)
+        case .timestamp(let time, let index, let valid):
+            let limit =
+                time.rawValue < valid.lowerBound
+                ? "before.max.ms allows none before \(valid.lowerBound)"
+                : "after.max.ms allows none after \(valid.upperBound)"
+            self.init(
+                index: index,
+                reason: "record \(index) has the timestamp \(time.rawValue), and message.timestamp."
+                    + limit, hasInvalidTimestamp: true)
         }
     }
 }

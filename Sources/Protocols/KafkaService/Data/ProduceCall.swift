@@ -115,10 +115,10 @@ final class ProduceCall: Sendable {
         case .failure(let fault):
             row.errorCode = KafkaErrorCode(fault)
             row.errorMessage = fault.message
-            row.recordErrors = fault.keylessRecords.map { index in
+            row.recordErrors = fault.refusedRecords.map { refused in
                 var record = ProduceResponse.BatchIndexAndErrorMessage()
-                record.batchIndex = Int32(clamping: index)
-                record.batchIndexErrorMessage = BatchError.missingKey(at: index).description
+                record.batchIndex = Int32(clamping: refused.index)
+                record.batchIndexErrorMessage = refused.reason
                 return record
             }
         }

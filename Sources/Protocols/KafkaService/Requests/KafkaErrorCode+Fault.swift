@@ -16,7 +16,10 @@ extension KafkaErrorCode {
         case .invalidPartitionCount: self = .invalidPartitions
         case .offsetOutOfRange: self = .offsetOutOfRange
         case .batchTooLarge: self = .messageTooLarge
-        case .invalidBatch: self = .invalidRecord
+        case .invalidBatch:
+            self =
+                fault.refusedRecords.contains(where: \.hasInvalidTimestamp)
+                ? .invalidTimestamp : .invalidRecord
         // Consumers do not retry this code: the record stays damaged.
         case .corruptBatch, .dataLoss: self = .corruptMessage
         case .unsupportedCompression: self = .unsupportedCompressionType

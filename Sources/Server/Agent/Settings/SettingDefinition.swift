@@ -70,17 +70,21 @@ struct SettingDefinition: Sendable {
 
     /// The key for the default of a topic setting.
     ///
-    /// It takes no value that needs a feature level: a founder records its defaults at level 0.
+    /// It takes no value that needs a feature level, since a founder may be held at level 0. A rule
+    /// guards the exception, `cleanup.policy`.
     init(defaultOf topic: TopicSettingDefinition, key: String, note: String) {
         self.key = key
-        let range = topic.earlierRange ?? topic.range
+        let takesAll = topic.name == TopicSettingDefinition.policyName
+        let range = takesAll ? topic.range : topic.earlierRange ?? topic.range
         self.range = range
         about = "\(topic.description) \(note)"
         (isSecret, takesList, isPath) = (false, false, false)
         read = { topic.readableValue(in: $0.topicDefaults) }
         copy = { $1.topicDefaults = $0.topicDefaults }
         write = { (text, settings) throws(Mismatch) in
-            guard topic.featureLevel(of: text) == 0 else { throw Mismatch(expected: range) }
+            guard takesAll || topic.featureLevel(of: text) == 0 else {
+                throw Mismatch(expected: range)
+            }
             do throws(Fault) {
                 try settings.topicDefaults.set(topic.name, to: text)
             } catch {

@@ -42,6 +42,16 @@ enum SettingsRules {
                     """,
                 holds: { $0.topicDefaults.segmentBytes >= $0.topicDefaults.messageBytesMax }),
             Rule(
+                keys: ["topics.default.cleanup.policy", "cluster.feature_level_max"],
+                demand: """
+                    topics.default.cleanup.policy must be delete below feature level \
+                    \(ClusterState.topicRulesLevel)
+                    """,
+                holds: {
+                    $0.featureLevelMax
+                        >= TopicDefaults.featureLevel(of: TopicDefaults($0.topicDefaults).entries)
+                }),
+            Rule(
                 keys: ["limits.queue", "limits.record"],
                 demand: "limits.queue must be at least limits.record",
                 holds: { $0.limits.queueBytes >= $0.limits.recordBytes }),

@@ -50,17 +50,7 @@ public struct AccessAdmin: Sendable {
     private func change<Value: Sendable>(
         _ decide: @escaping @Sendable (AccessState) throws(Fault) -> ([AccessChange], Value)
     ) async throws(Fault) -> Value {
-        let value: Value = try await control.request { node, completion in
-            var decided: Result<Value, Fault> = .failure(
-                Fault(.internalError, "the request produced no result"))
-            node.proposals.submit { state throws(Fault) in
-                let (changes, value) = try decide(state.access)
-                decided = .success(value)
-                return changes.map { .access($0) }
-            } then: { result in
-                completion(result.flatMap { _ in decided })
-            }
-        }
+        let value: Value = try await control.request { $0.access.change(decide, then: $1) }
         await control.awaitEffect()
         return value
     }

@@ -18,13 +18,16 @@ final class DecompressionGate: Sendable {
 
     /// Calls `body` with a small limit for the decompressed size, and if that fails, in turn with the
     /// largest one.
+    ///
+    /// - Parameter isLimit: Whether the limit may be the cause of an error.
     func run<Value: Sendable, Failure>(
-        _ body: (_ sizeMax: Int) throws(Failure) -> Value
+        _ body: (_ sizeMax: Int) throws(Failure) -> Value,
+        againAfter isLimit: (Failure) -> Bool = { _ in true }
     ) throws(Failure) -> Value {
-        // The second call reports any error that has another cause than the limit.
-        if case .success(let value) = Result(catching: { () throws(Failure) in try body(sizeFree) })
-        {
-            return value
+        do throws(Failure) {
+            return try body(sizeFree)
+        } catch {
+            guard isLimit(error) else { throw error }
         }
         return try turn.withLock { _ throws(Failure) in try body(RecordBatch.openedSizeMax) }
     }

@@ -99,9 +99,19 @@ public final class Partition: Sendable {
         /// The codec that all batches are compressed with; `nil` keeps the producer's.
         var codec: CompressionCodec?
         var policy = TopicSettings.CleanupPolicy.delete
+        /// How far a timestamp may be from the server's time, in milliseconds.
+        var timestampDistanceMax = (before: Int64.max, after: Int64.max)
 
         /// Whether batches that the server builds still need compression.
         var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
+
+        func rules(at now: @autoclosure () -> Timestamp) -> RecordRules {
+            RecordRules(
+                requiresKeys: policy.compacts,
+                timestamps: RecordRules.timestamps(
+                    around: now(), before: timestampDistanceMax.before,
+                    after: timestampDistanceMax.after))
+        }
     }
 
     /// Called on the log thread with the term in which this node leads the partition, or `nil` once
@@ -133,6 +143,8 @@ public final class Partition: Sendable {
             $0 = Limits(
                 batchSizeMax: settings.messageBytesMax, codec: settings.codec,
                 policy: settings.cleanupPolicy)
+            guard settings.timestampType == .createTime else { return }
+            $0.timestampDistanceMax = (settings.timestampBeforeMax, settings.timestampAfterMax)
         }
     }
 
@@ -261,10 +273,10 @@ public final class Partition: Sendable {
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
         let accepted: BatchBuffer
-        do throws(BatchError) {
+        do throws(Fault) {
             accepted = try accept(batch, as: part)
         } catch {
-            completion(.failure(fault(for: error, of: batch)))
+            completion(.failure(error))
             return
         }
         let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
@@ -282,37 +294,32 @@ public final class Partition: Sendable {
         if let refusal { pending.complete(.failure(refusal)) }
     }
 
-    /// The fault for an invalid batch, which names all its records without a key (KIP-467).
-    private func fault(for error: BatchError, of batch: BatchBuffer) -> Fault {
-        var fault = Fault(error)
-        guard case .missingKey = error else { return fault }
-        // The first of them is named in any case.
-        let all = try? disk.appendGate.run { sizeMax throws(BatchError) in
-            try BatchContent.keylessRecords(in: batch, inflatedSizeMax: sizeMax)
-        }
-        if let all { fault.keylessRecords = all }
-        return fault
-    }
-
     /// The batch as it is to be stored.
-    private func accept(_ batch: BatchBuffer, as part: TransactionPart?) throws(BatchError)
+    private func accept(_ batch: BatchBuffer, as part: TransactionPart?) throws(Fault)
         -> BatchBuffer
     {
         if case .marker = part { return batch }
         let limits = limits.withLock { $0 }
-        let requiresKeys = limits.policy.compacts
+        let rules = limits.rules(at: disk.clock.now)
         // Batches that the server built are well-formed.
-        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords, !requiresKeys,
-            part == nil
+        if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
+            rules == RecordRules(), part == nil
         {
             return batch
         }
-        return try disk.appendGate.run { inflatedSizeMax throws(BatchError) in
-            try BatchContent.accept(
-                batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec,
-                requiresKeys: requiresKeys, isTransactional: part != nil,
-                inflatedSizeMax: inflatedSizeMax)
+        let result: Result<BatchBuffer, RecordRules.Violations>
+        do throws(BatchError) {
+            result = try disk.appendGate.run { inflatedSizeMax throws(BatchError) in
+                try BatchContent.accept(
+                    batch, sizeMax: limits.batchSizeMax, packedBy: limits.codec, rules: rules,
+                    isTransactional: part != nil, inflatedSizeMax: inflatedSizeMax)
+            } againAfter: {
+                if case .decompression = $0 { true } else { false }
+            }
+        } catch {
+            throw Fault(error)
         }
+        return try result.mapError { Fault($0.all) }.get()
     }
 
     /// Appends a batch and waits until it has the topic's durability.
@@ -347,7 +354,9 @@ public final class Partition: Sendable {
                 .batchTooLarge,
                 "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
         }
-        if limits.policy.compacts, record.key == nil { throw Fault(BatchError.missingKey(at: 0)) }
+        let violation = limits.rules(at: disk.clock.now)
+            .violation(hasKey: record.key != nil, timestamp: record.timestamp, at: 0)
+        if let violation { throw Fault([violation]) }
         if limits.packsRecords { return try appendAlone(record, trace) }
         let result = inbox.withLock { inbox -> Result<PendingRecord, Fault> in
             if let refusal = self.refusal(inbox, size: size) { return .failure(refusal) }

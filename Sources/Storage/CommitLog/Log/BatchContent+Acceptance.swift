@@ -19,16 +19,20 @@ extension BatchContent {
     public static func accept(
         _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec? = nil
     ) throws(BatchError) -> BatchBuffer {
-        try accept(batch, sizeMax: sizeMax, packedBy: codec, requiresKeys: false)
+        let result = try accept(batch, sizeMax: sizeMax, packedBy: codec, rules: RecordRules())
+        guard case .success(let accepted) = result else {
+            preconditionFailure("a violation without a rule")
+        }
+        return accepted
     }
 
-    /// Checks a batch like ``accept(_:sizeMax:packedBy:)``, for a compacted log also that no key is null.
+    /// Checks a batch like ``accept(_:sizeMax:packedBy:)``, and its records against a topic's rules.
     ///
     /// - Parameter inflatedSizeMax: Lowers the limit of the decompressed size.
     package static func accept(
-        _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, requiresKeys: Bool,
+        _ batch: BatchBuffer, sizeMax: Int, packedBy codec: CompressionCodec?, rules: RecordRules,
         isTransactional: Bool = false, inflatedSizeMax: Int = .max
-    ) throws(BatchError) -> BatchBuffer {
+    ) throws(BatchError) -> Result<BatchBuffer, RecordRules.Violations> {
         let header = try unsafe RecordBatch.checkHeader(
             batch.bytes, sizeMax: sizeMax, isTransactional: isTransactional)
         return try unsafe withRecords(
@@ -36,7 +40,9 @@ extension BatchContent {
             sizeMax: min(openedSizeMax(sizeMax), inflatedSizeMax)
         ) { records throws(BatchError) in
             let summary = try unsafe RecordBatch.summarize(records, of: header)
-            if requiresKeys, let index = summary.firstKeyless { throw .missingKey(at: Int(index)) }
+            if let violations = try unsafe rules.violations(in: records, of: header, summary) {
+                return .failure(violations)
+            }
             let attributes = BatchAttributes(
                 codec: codec ?? header.attributes.codec ?? CompressionCodec.none
             ).with(isTransactional: isTransactional)
@@ -51,29 +57,11 @@ extension BatchContent {
                     throw .tooLarge(size: result.count, limit: sizeMax)
                 }
             } else if attributes == header.attributes, summary.maxTimestamp == header.maxTimestamp {
-                return batch
+                return .success(batch)
             }
             unsafe BatchHeader.seal(
                 result.mutableBytes, attributes: attributes, maxTimestamp: summary.maxTimestamp)
-            return result
-        }
-    }
-
-    /// The positions of the first thousand records without a key in a valid batch.
-    package static func keylessRecords(in batch: BatchBuffer, inflatedSizeMax: Int)
-        throws(BatchError) -> [Int]
-    {
-        try unsafe withRecords(
-            RecordBatch.records(of: batch.bytes), of: BatchHeader(reading: batch.bytes),
-            sizeMax: inflatedSizeMax
-        ) { records throws(BatchError) in
-            var cursor = unsafe RecordCursor(records)
-            var (found, index) = ([Int](), 0)
-            while found.count < 1000, let record = try cursor.next() {
-                if record.key == nil { found.append(index) }
-                index += 1
-            }
-            return found
+            return .success(result)
         }
     }
 

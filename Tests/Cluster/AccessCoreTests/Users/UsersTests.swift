@@ -28,7 +28,7 @@ struct UsersTests {
         #expect(!shown.contains("222"))
         let changes: [(inout ScramCredential) -> Void] = [
             { $0.iterations = 4095 }, { $0.iterations = 16_385 }, { $0.salt = [] },
-            { $0.salt = Array(repeating: 1, count: 65) }, { $0.storedKey.removeLast() },
+            { $0.salt = Array(repeating: 1, count: 256) }, { $0.storedKey.removeLast() },
             { $0.serverKey.append(0) }, { $0.mechanism = .sha512 },
         ]
         for change in changes {

@@ -36,6 +36,34 @@ struct TopicDefaultsTests {
             asker: 1, cluster: state, connected: Set(answers.keys), answers: answers)
     }
 
+    @Test("a default cleanup policy acts on users' topics, once all servers agree on it")
+    func policy() {
+        var settings = TopicSettings()
+        settings.cleanupPolicy = .compact
+        let configured = TopicDefaults(settings)
+        func policy(_ state: ClusterState, _ topic: ClusterState.Topic = Self.topic([:]))
+            -> TopicSettings.CleanupPolicy
+        {
+            TopicDefaults(of: state, configured: configured).settings(of: topic).values
+                .cleanupPolicy
+        }
+        let audit = ClusterState.Topic(
+            id: TopicID(high: 2, low: 2), name: "__cordwood_audit", partitionCount: 1, overrides: []
+        )
+        #expect(policy(ClusterState()) == .compact && policy(ClusterState(), audit) == .delete)
+        #expect(policy(ClusterState(), Self.topic(["cleanup.policy": "delete"])) == .delete)
+        var state = cluster(of: 3)
+        #expect(policy(state) == .neither)
+
+        // As an earlier release has recorded them.
+        state.apply(.topic(.setDefaults(Self.entries(["retention.ms": "-1"]))))
+        #expect(policy(state) == .delete)
+        #expect(
+            TopicDefaults.differences(of: configured.entries, from: state)
+                == Self.entries(["cleanup.policy": "compact"]))
+        #expect(TopicDefaults.differences(of: TopicDefaults().entries, from: state).isEmpty)
+    }
+
     @Test("a single server follows its configuration")
     func standalone() {
         let own = Self.configured(retention: 1000)

@@ -16,7 +16,8 @@ import Testing
 struct TopicSettingsClusterTests {
     /// A value for every setting, none of them the default.
     private static let changed = [
-        "compression.type": "gzip", "durability": "os", "max.message.bytes": "4096",
+        "cleanup.policy": "compact,delete", "compression.type": "gzip", "durability": "os",
+        "max.message.bytes": "4096",
         "message.timestamp.type": "LogAppendTime", "retention.bytes": "1000000",
         "retention.ms": "86400000", "segment.bytes": "2097152", "segment.ms": "3600000",
     ]
@@ -47,6 +48,7 @@ struct TopicSettingsClusterTests {
         return (log.segmentSizeMax, log.segmentAgeMax, log.stampsAppendTime)
             == (wanted.segmentSizeMax, wanted.segmentAgeMax, wanted.stampsAppendTime)
             && (log.retentionAge, log.retentionSize) == (wanted.retentionAge, wanted.retentionSize)
+            && (log.compaction == nil) == (wanted.compaction == nil)
             && partition.batchSizeMax == expected.messageBytesMax
             && syncing == SyncPolicy(expected.durability)
     }

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AccessCore
+package import ClusterCore
+package import Faults
+
+/// Changes access rules, users, quotas and refused keys.
+package final class AccessChanges {
+    private let proposals: Proposals
+    private let gate: FeatureGate
+
+    init(_ proposals: Proposals, _ gate: FeatureGate) {
+        self.proposals = proposals
+        self.gate = gate
+    }
+
+    /// Has the changes committed that follow from the present state of access.
+    ///
+    /// - Parameter decide: Returns the changes, and the value to continue with.
+    package func change<Value>(
+        _ decide: @escaping (AccessState) throws(Fault) -> ([AccessChange], Value),
+        then completion: @escaping (Result<Value, Fault>) -> Void
+    ) {
+        var decided: Result<Value, Fault> = .failure(
+            Fault(.internalError, "the request produced no result"))
+        proposals.submit { [self] state throws(Fault) in
+            let (changes, value) = try decide(state.access)
+            for change in changes { try enable(change) }
+            decided = .success(value)
+            return changes.map { .access($0) }
+        } then: { result in
+            completion(result.flatMap { _ in decided })
+        }
+    }
+
+    /// Throws if a server of an earlier release would refuse a change that the others accept.
+    private func enable(_ change: AccessChange) throws(Fault) {
+        guard case .setCredentials(_, let credentials, _) = change else { return }
+        for size in credentials.map(\.salt.count)
+        where !ScramCredential.earlierSaltRange.contains(size) {
+            try gate.require(
+                ClusterState.topicRulesLevel, for: "a salt of \(size) bytes", else: .invalidArgument
+            )
+            try gate.mark(ClusterState.topicRulesLevel)
+        }
+    }
+}
