@@ -49,6 +49,25 @@ def visit(browser, site):
     assert problems == [([], 0)] * len(consoles)
 
 
+def test_add_partitions(site, visit):
+    site.create("growing", 2)
+    viewer = visit("viewer", "topics/growing")
+    viewer.click("Add partitions")
+    viewer.submit({"New total": "3"}, error=DENIED)
+
+    console = visit("alice", "topics/growing")
+    console.click("Add partitions")
+    expect(console.dialog).to_contain_text("It has 2 partitions.")
+    assert violations(console.page) == []
+    console.submit({"New total": "2"}, error="must be higher")
+    console.submit({"New total": "5"})
+    expect(console.page.get_by_text("growing now has 5 partitions.")).to_be_visible()
+    for server in site.servers:
+        eventually(lambda server=server: site.read(
+            "topics/growing", server)["topic"]["partition_count"] == 5)
+    site.expect_audit(operation="ALTER", resource="growing")
+
+
 def test_produce_a_record(site, visit):
     site.create("manual", 3)
     viewer = visit("viewer", "topics/manual")

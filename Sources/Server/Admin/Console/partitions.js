@@ -9,7 +9,6 @@ import { live, Track, watch } from "./figures.js";
 import { bytes, count, setting, short, span } from "./format.js";
 import { groupTable } from "./group-table.js";
 import { may } from "./session.js";
-import { topicSettings } from "./settings.js";
 
 /**
  * A standalone server lists no replicas. The offsets are -1 if no replica is reachable.
@@ -52,7 +51,7 @@ const COLUMNS = [
 
 /** @param {Description} description */
 function facts({ topic, partitions }) {
-  const values = new Map(topicSettings({ topic }).map(({ name, value }) => [name, value]));
+  const values = new Map(topic.settings.map(({ name, value }) => [name, value]));
   const policy = values.get("cleanup.policy"), bound = partitions.every(isKnown) ? "" : "≥ ";
   const limits = [["retention.ms", ""], ["retention.bytes", " per partition"]]
     .filter(([name]) => policy?.includes("delete") && values.get(name) !== "-1")

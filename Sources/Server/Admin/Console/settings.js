@@ -18,15 +18,6 @@ const DESCRIPTIONS = {
 };
 
 /**
- * The settings of a topic; none without DESCRIBE_CONFIGS. The API omits a cleanup policy that was never set.
- * @param {{topic: {settings: Setting[]}}} response
- */
-export function topicSettings({ topic: { settings: all } }) {
-  const policy = { name: "cleanup.policy", value: "delete", is_set: false };
-  return all.length === 0 || all.some(({ name }) => name === policy.name) ? all : [policy, ...all];
-}
-
-/**
  * Hints, by the last part of a setting's name.
  * @type {Record<string, string>}
  */

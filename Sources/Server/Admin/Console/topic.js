@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // One topic: its partitions, records, segments and settings.
 
+import { addPartitions } from "./add-partitions.js";
 import { ask, follow } from "./api.js";
 import { ago, bytes, count, number, rough } from "./format.js";
 import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
 import { partitions } from "./partitions.js";
 import { produce } from "./produce.js";
-import { settings, topicSettings } from "./settings.js";
+import { settings } from "./settings.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -197,14 +198,16 @@ export function topic(view, { signal, name, tab, query }) {
       `Produced to partition ${partition} at offset ${count(offset)}. `,
       h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
     );
+  const onAdded = (total) => say(notice, `${name} now has ${number(total, "partition")}.`);
   const buttons = [
     h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
+    h("button", { onclick: () => addPartitions(name, onAdded) }, "Add partitions"),
     h("button.danger", { onclick: () => remove(name) }, "Delete"),
   ];
   view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
   if (tab === "messages") messages(view, name, signal, query);
   else if (tab === "segments") segments(view, name, signal);
-  else if (tab === "settings") view.append(settings(path, topicSettings, signal));
+  else if (tab === "settings") view.append(settings(path, (response) => response.topic.settings, signal));
   else partitions(view, name, signal);
   return tab && Object.hasOwn(TITLES, tab) ? `${TITLES[tab]} of ${name}` : name;
 }

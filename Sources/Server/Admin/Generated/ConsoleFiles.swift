@@ -139,6 +139,41 @@ export function access(view, { signal }) {
 
 """#),
         ConsoleFile(
+            path: "/console/add-partitions.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""1b9241eba5fde561""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The dialog that adds partitions to a topic.
+
+import { ask } from "./api.js";
+import { dialog, field, h, part, say } from "./dom.js";
+import { integer, number } from "./format.js";
+
+/**
+ * @param {string} topic
+ * @param {(total: number) => void} onAdded
+ */
+export function addPartitions(topic, onAdded) {
+  const path = `topics/${part(topic)}`, present = h("p"), total = h("input", { inputmode: "numeric" });
+  const warning = "Existing records stay where they are, so later records of a key may go to another partition. " +
+    "Partitions cannot be removed.";
+  // The request for the change reports the same error.
+  ask(path).then(({ topic: found }) => say(present, `It has ${number(found.partition_count, "partition")}.`), () => {});
+  dialog(
+    `Add partitions to ${topic}`,
+    [present, field("New total", total, warning)],
+    "Add",
+    async () => {
+      const body = { partition_count: integer("The total", total.value) };
+      onAdded((await ask(path, { method: "PATCH", body })).topic.partition_count);
+    },
+    // The API takes 0 for "unchanged".
+    { ready: () => !/^[0\s]*$/.test(total.value) },
+  );
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/api.js", contentType: "text/javascript; charset=utf-8",
             etag: #""9a331b2e96e44fc5""#,
             content: #"""
@@ -3085,7 +3120,7 @@ export function overview(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/partitions.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""e7a829d2176058fc""#,
+            etag: #""cdb4e7fd4f30cfd2""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first tab of a topic: offsets and replicas of its partitions, its consumer groups and its throughput.
@@ -3098,7 +3133,6 @@ import { live, Track, watch } from "./figures.js";
 import { bytes, count, setting, short, span } from "./format.js";
 import { groupTable } from "./group-table.js";
 import { may } from "./session.js";
-import { topicSettings } from "./settings.js";
 
 /**
  * A standalone server lists no replicas. The offsets are -1 if no replica is reachable.
@@ -3141,7 +3175,7 @@ const COLUMNS = [
 
 /** @param {Description} description */
 function facts({ topic, partitions }) {
-  const values = new Map(topicSettings({ topic }).map(({ name, value }) => [name, value]));
+  const values = new Map(topic.settings.map(({ name, value }) => [name, value]));
   const policy = values.get("cleanup.policy"), bound = partitions.every(isKnown) ? "" : "≥ ";
   const limits = [["retention.ms", ""], ["retention.bytes", " per partition"]]
     .filter(([name]) => policy?.includes("delete") && values.get(name) !== "-1")
@@ -4631,7 +4665,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""fa3b1874dc934a72""#,
+            etag: #""585900c06901c85d""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -4651,15 +4685,6 @@ const DESCRIPTIONS = {
   "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
   "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
 };
-
-/**
- * The settings of a topic; none without DESCRIBE_CONFIGS. The API omits a cleanup policy that was never set.
- * @param {{topic: {settings: Setting[]}}} response
- */
-export function topicSettings({ topic: { settings: all } }) {
-  const policy = { name: "cleanup.policy", value: "delete", is_set: false };
-  return all.length === 0 || all.some(({ name }) => name === policy.name) ? all : [policy, ...all];
-}
 
 /**
  * Hints, by the last part of a setting's name.
@@ -4728,18 +4753,19 @@ export function settings(path, extract, signal) {
 """#),
         ConsoleFile(
             path: "/console/topic.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""c7c7e1b1392db9ef""#,
+            etag: #""fbcc5436997be744""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // One topic: its partitions, records, segments and settings.
 
+import { addPartitions } from "./add-partitions.js";
 import { ask, follow } from "./api.js";
 import { ago, bytes, count, number, rough } from "./format.js";
 import { dialog, field, h, mark, Part, part, Rows, say, tabs } from "./dom.js";
 import { messages } from "./messages.js";
 import { partitions } from "./partitions.js";
 import { produce } from "./produce.js";
-import { settings, topicSettings } from "./settings.js";
+import { settings } from "./settings.js";
 
 /** More segments of a partition are drawn as one. */
 const PIECES_MAX = 80;
@@ -4929,14 +4955,16 @@ export function topic(view, { signal, name, tab, query }) {
       `Produced to partition ${partition} at offset ${count(offset)}. `,
       h("a", { href: `#/${path}/messages?partition=${partition}&offset=${offset}` }, "View record"),
     );
+  const onAdded = (total) => say(notice, `${name} now has ${number(total, "partition")}.`);
   const buttons = [
     h("button", { onclick: () => produce(name, onProduced) }, "Produce a record"),
+    h("button", { onclick: () => addPartitions(name, onAdded) }, "Add partitions"),
     h("button.danger", { onclick: () => remove(name) }, "Delete"),
   ];
   view.append(h("div.title", h("h1", name), h("div.actions", buttons)), tabs(path, TITLES, tab), notice);
   if (tab === "messages") messages(view, name, signal, query);
   else if (tab === "segments") segments(view, name, signal);
-  else if (tab === "settings") view.append(settings(path, topicSettings, signal));
+  else if (tab === "settings") view.append(settings(path, (response) => response.topic.settings, signal));
   else partitions(view, name, signal);
   return tab && Object.hasOwn(TITLES, tab) ? `${TITLES[tab]} of ${name}` : name;
 }
@@ -5327,7 +5355,7 @@ export function users(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""83a83be0b781040b""#,
+            etag: #""f350de7de748bb48""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
@@ -5338,6 +5366,8 @@ export const DESCRIPTIONS = {
 "flush.ms": "Maximum time before a record is synced. It overrides a durability setting that would sync later; 0 means fsync. Non-default values require feature level 5.",
 "max.compaction.lag.ms": "Age at which a segment is closed and compacted, regardless of the dirty ratio. Non-default values require feature level 5.",
 "max.message.bytes": "Maximum size of a record or record batch.",
+"message.timestamp.after.max.ms": "With CreateTime, a batch is rejected if a timestamp is ahead of the leader's clock by more than this. Non-default values require feature level 9.",
+"message.timestamp.before.max.ms": "With CreateTime, a batch is rejected if a timestamp is behind the leader's clock by more than this. Non-default values require feature level 9.",
 "message.timestamp.type": "The source of record timestamps: the producer with CreateTime, the server with LogAppendTime.",
 "min.cleanable.dirty.ratio": "Minimum uncompacted fraction of a partition's closed segments that triggers compaction. Non-default values require feature level 5.",
 "min.compaction.lag.ms": "Minimum age of a record before it can be compacted. Non-default values require feature level 5.",
@@ -5363,9 +5393,7 @@ export const DESCRIPTIONS = {
 "remote.log.delete.on.disable": "No effect. All records are stored on local disk. Non-default values require feature level 5.",
 "segment.index.bytes": "No effect. The server chooses the density and the size of its indexes. Non-default values require feature level 5.",
 "segment.jitter.ms": "No effect. Segments are rolled at segment.ms, without jitter. Non-default values require feature level 5.",
-"message.timestamp.after.max.ms": "Fixed: records with any timestamp are accepted. Kafka 4's default, 3600000, is accepted and has no effect.",
-"message.timestamp.before.max.ms": "Fixed: records with any timestamp are accepted.",
-"message.timestamp.difference.max.ms": "Fixed: records with any timestamp are accepted.",
+"message.timestamp.difference.max.ms": "Fixed: message.timestamp.before.max.ms and .after.max.ms replace it.",
 "remote.storage.enable": "Fixed: all records are stored on local disk.",
 "unclean.leader.election.enable": "Fixed: a majority of the replicas has every acknowledged record."
 };
