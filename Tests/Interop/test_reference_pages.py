@@ -27,6 +27,7 @@ def test_the_examples_of_the_api_guide_work(binary, make_server, tmp_path):
     server = make_server()
     page = (ROOT / "docs/guides/api.md").read_text()
     page = page.replace("127.0.0.1:8400", server.address).replace("127.0.0.1:8480", server.admin)
+    (tmp_path / "proto").symlink_to(ROOT / "proto")
     reader = Reader(page, binary, tmp_path)
     try:
         assert "aGVsbG8=" in reader.follow("LogService/Consume")
