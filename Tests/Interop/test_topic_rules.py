@@ -88,7 +88,7 @@ def test_each_leader_limits_timestamps_over_both_protocols(cluster):  # noqa: F8
 def test_the_default_policy_compacts_the_topics_of_users(cluster):  # noqa: F811
     first, other = cluster.servers[1], cluster.servers[3]
     first.command("topic", "create", "plain", "--set", "cleanup.policy=delete")
-    other.command("topic", "defaults", "--set", "cleanup.policy=compact")
+    other.command("topic", "defaults", "--set", "cleanup.policy=compact", "--yes")
     try:
         first.command("topic", "create", "table", "--set", "max.compaction.lag.ms=1")
         assert delivery_error(first, "table") == INVALID_RECORD
@@ -97,8 +97,11 @@ def test_the_default_policy_compacts_the_topics_of_users(cluster):  # noqa: F811
         eventually(lambda: other.command("consume", "table") == "new\n")
         groups = other.command("topic", "config", "__cordwood_groups", "-o", "json")
         assert "compact" not in json.dumps(json.loads(groups))
+        question = refusal(first, "topic", "defaults", "--reset", "cleanup.policy")
+        assert "table" in question and "plain" not in question and "__cordwood" not in question
+        assert delivery_error(first, "table") == INVALID_RECORD
     finally:
-        first.command("topic", "defaults", "--reset", "cleanup.policy")
+        first.command("topic", "defaults", "--reset", "cleanup.policy", "--yes")
     eventually(lambda: delivery_error(first, "table") is None)
 
 
@@ -130,7 +133,8 @@ def test_a_cluster_that_is_held_at_level_8_refuses_them(binary, tmp_path):
     try:
         held.start()
         assert "level 9" in refusal(server, "topic", "create", "t", *LIMITS)
-        assert "level 9" in refusal(server, "topic", "defaults", "--set", "cleanup.policy=compact")
+        assert "level 9" in refusal(
+            server, "topic", "defaults", "--set", "cleanup.policy=compact", "--yes")
         with pytest.raises(KafkaException, match="level 9"):
             set_password(server, b"salt")
         # Earlier releases store this value too.
