@@ -35,6 +35,9 @@ def test_a_command_names_the_port_that_it_has_found(make_server, tmp_path, has_t
         # The probe gives up after a second.
         eventually(lambda address=address, text=text: f"{address} {text}" in failure(
             server, "topic", "list", "--server", address, "--timeout", "2s", *options))
+    eventually(lambda: "is a Kafka port" in failure(
+        server, "group", "consume", "g", "t", "--server", server.kafka, "--timeout", "2s",
+        *options))
     assert " is a" not in failure(
         server, "topic", "list", "--server", server.gossip, "--timeout", "2s", *options)
 

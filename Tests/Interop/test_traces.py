@@ -197,5 +197,5 @@ def test_the_requests_of_a_user_are_listed_from_all_servers(binary, tmp_path):
             "server-1", "server-2", "server-3"])
         rows = listed("--user", "alice")
         assert len({row["pseudonym"] for row in rows}) == 1 and "alice" not in json.dumps(rows)
-        assert listed("--user", "alice", "-n", "1") == rows[:1]
+        assert listed("--user", "User:alice", "-n", "1") == rows[:1]
         assert listed("--user", "bob") == [] and len(listed("-n", "5")) == 5

@@ -160,10 +160,14 @@ struct ClientOptions: ParsableArguments {
     }
 
     /// Passes a connected client to `body`.
+    ///
+    /// - Parameter logger: Replaces the logger of `--verbose`.
     func withClient<Value>(
-        in session: Session, _ body: (CordwoodClient) async throws -> Value
+        in session: Session, logger: Logger? = nil, _ body: (CordwoodClient) async throws -> Value
     ) async throws -> Value {
-        let (configuration, logger) = (try configuration(in: session), logger(in: session))
+        let (configuration, logger) = (
+            try configuration(in: session), logger ?? self.logger(in: session)
+        )
         do {
             return try await CordwoodClient.withClient(configuration, logger: logger, body)
         } catch let error as CordwoodError where error.code == .unreachable && !error.isUnsent {

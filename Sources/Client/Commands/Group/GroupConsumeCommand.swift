@@ -83,9 +83,8 @@ struct GroupConsumeCommand: Verb {
             format: .auto, identity: .init(nodeID: "cordwood", version: Version.number),
             environment: session.environment
         ).logger(label: "cordwood.client", level: connection.verbose ? .debug : .warning)
-        let configuration = try connection.configuration(in: session)
         do {
-            try await CordwoodClient.withClient(configuration, logger: logger) { client in
+            try await connection.withClient(in: session, logger: logger) { client in
                 try await client.withGroupConsumer(
                     group, topics: topics, pattern: pattern, options: options
                 ) { consumer in

@@ -50,7 +50,8 @@ struct TraceListCommand: Verb {
                 "search for this tag in a collector: \(Listing.printable(attribute))")
         }
         for server in list.missingServers {
-            session.console.say("server \(server) did not respond; its traces are missing")
+            session.console.say(
+                "server \(server) is down or runs an older release; its traces are missing")
         }
     }
 

@@ -16,10 +16,9 @@ extension KafkaErrorCode {
         case .invalidPartitionCount: self = .invalidPartitions
         case .offsetOutOfRange: self = .offsetOutOfRange
         case .batchTooLarge: self = .messageTooLarge
-        case .invalidBatch:
-            self =
-                fault.refusedRecords.contains(where: \.hasInvalidTimestamp)
-                ? .invalidTimestamp : .invalidRecord
+        case .invalidBatch where fault.refusedRecords.contains(where: \.hasInvalidTimestamp):
+            self = .invalidTimestamp
+        case .invalidBatch: self = .invalidRecord
         // Consumers do not retry this code: the record stays damaged.
         case .corruptBatch, .dataLoss: self = .corruptMessage
         case .unsupportedCompression: self = .unsupportedCompressionType

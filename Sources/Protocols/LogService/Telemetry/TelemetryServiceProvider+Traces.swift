@@ -37,6 +37,9 @@ extension TelemetryServiceProvider {
         request: ServerRequest<Cordwood_V1_ListTracesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListTracesResponse> {
         try await answer {
+            var request = request
+            request.message.user = serviceContext.scope(of: request.metadata, context)
+                .principalName(request.message.user)
             let (answers, missing) = try await serviceContext.askAll(request, context, for: .alter)
             {
                 try Cordwood_V1_ListTracesResponse($0, at: $1)

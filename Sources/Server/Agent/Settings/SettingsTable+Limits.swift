@@ -92,7 +92,7 @@ extension SettingsTable {
             in: 60_000...(3650 * 86_400_000), isEndless: true,
             about: """
                 Retention time for the committed offsets of an empty group, and of topics that a group \
-                has left; -1 keeps them until their topic is deleted.
+                has left; -1 keeps them until their topic is deleted. It is checked every 10 minutes.
                 """
         ).shared,
         .milliseconds(
