@@ -70,6 +70,17 @@ def test_a_batch_names_its_records_with_timestamps_out_of_range(make_server, cod
     assert level_of(server) == ["9"]
 
 
+def test_a_response_names_at_most_a_thousand_records(make_server):
+    server = make_server()
+    server.command("topic", "create", "t", "--set", "cleanup.policy=compact")
+    request = produce("t", batch([b""] * 600, "gzip"))
+    request.topic_data[0].partition_data *= 3
+    with Wire(server) as wire:
+        rows = wire.ask(request).responses[0].partition_responses
+    assert [(row.error_code, len(row.record_errors)) for row in rows] == [
+        (INVALID_RECORD, 600), (INVALID_RECORD, 400), (INVALID_RECORD, 0)]
+
+
 def test_each_leader_limits_timestamps_over_both_protocols(cluster):  # noqa: F811
     cluster.create("times")
     cluster.servers[2].command("topic", "config", "times", *LIMITS)

@@ -30,17 +30,13 @@ package struct RecordRules: Sendable, Equatable {
     /// The timestamps within two distances of a time; `nil` if neither distance is a limit.
     package static func timestamps(
         around now: @autoclosure () -> Timestamp, before: Int64, after: Int64
-    )
-        -> ClosedRange<Int64>?
-    {
+    ) -> ClosedRange<Int64>? {
         guard before < .max || after < .max else { return nil }
         let now = now().rawValue
-        let (first, last) = (
-            now.subtractingReportingOverflow(before), now.addingReportingOverflow(after)
-        )
-        return
-            (first.overflow || before == .max ? .min : first.partialValue)...(last.overflow
-            ? .max : last.partialValue)
+        let first = now.subtractingReportingOverflow(before)
+        let last = now.addingReportingOverflow(after)
+        let lowest = first.overflow || before == .max ? .min : first.partialValue
+        return lowest...(last.overflow ? .max : last.partialValue)
     }
 
     /// The rule that a record breaks; `nil` if it breaks none.

@@ -38,6 +38,8 @@ final class ProduceCall: Sendable {
         /// The faults for the server's log.
         var refused: [KafkaConnection.Refused]
         var memory: Reservation?
+        /// How many more refused records the response may name; a few compressed bytes can hold many.
+        var recordErrorsLeft = 1000
     }
 
     private let answer: Answer
@@ -83,11 +85,15 @@ final class ProduceCall: Sendable {
             Self.fill(
                 &state.response.responses[entry.topic].partitionResponses[entry.row], with: result,
                 logStart: logStart)
-            if case .failure(let fault) = result {
-                if entry.part != nil {
-                    state.response.responses[entry.topic].partitionResponses[entry.row].errorCode =
-                        code(inTransaction: fault)
+            if case .failure(var fault) = result {
+                var row = state.response.responses[entry.topic].partitionResponses[entry.row]
+                if entry.part != nil { row.errorCode = code(inTransaction: fault) }
+                row.recordErrors = fault.refusedRecords.prefix(state.recordErrorsLeft).map {
+                    .init($0)
                 }
+                state.recordErrorsLeft -= row.recordErrors.count
+                state.response.responses[entry.topic].partitionResponses[entry.row] = row
+                fault.refusedRecords = Array(fault.refusedRecords.prefix(1))
                 state.refused.append(.init(place: entry.partition.name, fault: fault))
             }
         }
@@ -115,12 +121,6 @@ final class ProduceCall: Sendable {
         case .failure(let fault):
             row.errorCode = KafkaErrorCode(fault)
             row.errorMessage = fault.message
-            row.recordErrors = fault.refusedRecords.map { refused in
-                var record = ProduceResponse.BatchIndexAndErrorMessage()
-                record.batchIndex = Int32(clamping: refused.index)
-                record.batchIndexErrorMessage = refused.reason
-                return record
-            }
         }
     }
 
@@ -174,6 +174,14 @@ final class ProduceCall: Sendable {
             }
         }
         return .nothing
+    }
+}
+
+extension ProduceResponse.BatchIndexAndErrorMessage {
+    fileprivate init(_ record: RefusedRecord) {
+        self.init()
+        batchIndex = Int32(clamping: record.index)
+        batchIndexErrorMessage = record.reason
     }
 }
 
