@@ -37,11 +37,20 @@ struct UnusedStoreTests {
         "is judged by the records in the write-ahead log of a killed server",
         arguments: [false, true])
     func writeAheadLog(hasRecord: Bool) async throws {
-        let live = SimulatedFileSystem()
-        let broker = try BrokerFixture.open(live) { $0.walBytes = 4 << 20 }
-        _ = try await broker.createTopic("default", partitionCount: 4, settings: [:])
+        func start() async throws -> (SimulatedFileSystem, Broker, ContinuousClock.Instant) {
+            let disk = SimulatedFileSystem()
+            let broker = try BrokerFixture.open(disk) { $0.walBytes = 4 << 20 }
+            _ = try await broker.createTopic("default", partitionCount: 4, settings: [:])
+            return (disk, broker, .now + .seconds(5))
+        }
+        var (live, broker, nextAttempt) = try await start()
         try await eventually("there is a write-ahead log") {
-            try live.status(of: "/data/wal/manifest") != nil
+            if try live.status(of: "/data/wal/manifest") != nil { return true }
+            guard .now > nextAttempt else { return false }
+            // The log begins if the elections are close together, which a busy machine can prevent.
+            await broker.close()
+            (live, broker, nextAttempt) = try await start()
+            return false
         }
         if hasRecord {
             _ = try await broker.partition("default", 3).append(BrokerFixture.batch(0..<1))

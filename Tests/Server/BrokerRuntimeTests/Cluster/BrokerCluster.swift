@@ -427,6 +427,8 @@ final class BrokerCluster: Sendable {
         }
         for waiter in waiters { waiter.wake(.failure(.stopping)) }
         for broker in state.withLock({ $0.brokers }).values { await broker.close() }
+        // Their links refer to the cluster, which would keep all its disks until the tests end.
+        state.withLock { $0.brokers = [:] }
     }
 
     /// The server that leads a partition.
