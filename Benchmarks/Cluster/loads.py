@@ -99,6 +99,16 @@ class Librdkafka(Load):
             self.answers.append((sent, time.time()))
 
 
+class AllConnections(Librdkafka):
+    """librdkafka with a connection to every server, so it asks for a new leader at once."""
+
+    name = "librdkafka-dense"
+
+    def producer(self):
+        settings = {"bootstrap.servers": self.cluster.kafka, "enable.sparse.connections": False}
+        return confluent_kafka.Producer(settings, logger=SILENT)
+
+
 class Idempotent(Librdkafka):
     """librdkafka with idempotence and `linger.ms=0`. Its debug log is kept with the servers' logs."""
 

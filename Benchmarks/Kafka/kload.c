@@ -10,7 +10,7 @@
 // bytes little-endian, so that a reader can tell whether one is missing or in the wrong place.
 //
 // The modes for many partitions are in keyed/: create and offsets in topic.c, keyed in load.c.
-// The mode transactions is in transactions.c.
+// The modes transactions and commits are in files of their names.
 
 #include "kload.h"
 
@@ -31,6 +31,8 @@
 
 // A batch is taken as it is after so many milliseconds, full or not: the last one is not full.
 enum { SIZE_MIN = 8, POLL_BATCH = 4096, POLL_WAIT = 10 };
+// With several partitions, so many records in a row go to the same one.
+enum { RUN_RECORDS = 256 };
 
 struct options options = {.topic = "kload", .codec = "none", .acks = "all", .records = 1000000,
                           .size = 100, .rate = 1000, .timeout = 120, .partitions = 1,
@@ -183,7 +185,8 @@ char *make_payload(void) {
 static void send_record(rd_kafka_t *client, rd_kafka_topic_t *topic, char *payload,
                         int64_t number) {
     memcpy(payload, &number, sizeof number);
-    while (rd_kafka_produce(topic, 0, RD_KAFKA_MSG_F_COPY, payload, options.size, NULL, 0,
+    int32_t partition = (int32_t)(number / RUN_RECORDS % options.partitions);
+    while (rd_kafka_produce(topic, partition, RD_KAFKA_MSG_F_COPY, payload, options.size, NULL, 0,
                             (void *)(intptr_t)number) != 0) {
         if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL)
             die("cannot produce", rd_kafka_err2str(rd_kafka_last_error()));
@@ -319,8 +322,8 @@ static void run_consume(rd_kafka_t *client) {
     double first = 0, last = 0;
     bool is_done = false;
     double cpu = cpu_seconds(), start = now(), end = start + options.timeout;
-    rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
-    rd_kafka_topic_partition_list_add(list, options.topic, 0)->offset = RD_KAFKA_OFFSET_BEGINNING;
+    int ends = 0;
+    rd_kafka_topic_partition_list_t *list = all_partitions(RD_KAFKA_OFFSET_BEGINNING);
     rd_kafka_resp_err_t error = rd_kafka_assign(client, list);
     rd_kafka_topic_partition_list_destroy(list);
     if (error)
@@ -335,7 +338,7 @@ static void run_consume(rd_kafka_t *client) {
         for (ssize_t index = 0; index < taken; index++) {
             rd_kafka_message_t *message = messages[index];
             if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
-                is_done = true;
+                is_done = ++ends >= options.partitions;
             } else if (message->err) {
                 die("cannot read", rd_kafka_message_errstr(message));
             } else if (count < options.records) {
@@ -368,9 +371,11 @@ static void run_consume(rd_kafka_t *client) {
 
 static _Noreturn void usage(int status) {
     fprintf(status ? stderr : stdout,
-            "usage: kload produce|consume|sync|rate|create|offsets|keyed|transactions [options]\n"
+            "usage: kload produce|consume|sync|rate|create|offsets|keyed|transactions|commits\n"
+            "             [options]\n"
             "  --brokers HOST:PORT   where to connect\n"
-            "  --topic NAME          partition 0 of it (default: kload)\n"
+            "  --topic NAME          (default: kload)\n"
+            "  --partitions N        of the topic (default: 1)\n"
             "  --records N           how many, or at most how many (default: 1000000)\n"
             "  --size BYTES          of a record's value, 8 or more (default: 100)\n"
             "  --rate N              records a second of `rate` and `keyed` (default: 1000)\n"
@@ -383,7 +388,6 @@ static _Noreturn void usage(int status) {
             "  -X NAME=VALUE         any setting of librdkafka; test.mock.num.brokers=1 needs no\n"
             "                        server and shows what the client itself can do\n"
             "for create, offsets and keyed:\n"
-            "  --partitions N        of the topic (default: 1)\n"
             "  --replicas N          create: of each partition (default: 1)\n"
             "  --set NAME=VALUE      create: a setting of the topic\n"
             "  --producers N         keyed: clients that share the records (default: 1)\n"
@@ -391,8 +395,8 @@ static _Noreturn void usage(int status) {
             "  --seconds SECONDS     keyed: the measured time (default: 10)\n"
             "  --full-speed          keyed: ignore --rate, and consume only afterwards\n"
             "  --samples FILE        keyed: where to write the times of each record\n"
-            "transactions takes --partitions, --producers, --warm-up and --seconds too, and\n"
-            "--records for the records of one transaction\n");
+            "transactions and commits take --producers, --warm-up and --seconds too;\n"
+            "--records is the number of records in a transaction\n");
     exit(status);
 }
 
@@ -460,6 +464,8 @@ static void read_options(int count, char **arguments) {
     }
     if (optind != count - 1)
         usage(2);
+    if (options.check && options.partitions > 1)
+        die("--check", "needs a single partition");
     options.mode = arguments[optind];
 }
 
@@ -469,6 +475,7 @@ int main(int count, char **arguments) {
                               : strcmp(options.mode, "offsets") == 0      ? run_offsets
                               : strcmp(options.mode, "keyed") == 0        ? run_keyed
                               : strcmp(options.mode, "transactions") == 0 ? run_transactions
+                              : strcmp(options.mode, "commits") == 0      ? run_commits
                                                                           : NULL;
     if (run_alone) {
         run_alone();

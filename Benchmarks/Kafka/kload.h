@@ -43,3 +43,4 @@ void run_create(void);
 void run_offsets(void);
 void run_keyed(void);
 void run_transactions(void);
+void run_commits(void);

@@ -16,7 +16,7 @@ PROGRAM = HERE.parents[1] / ".build" / "kload"
 
 
 def build():
-    sources = [HERE / "kload.c", HERE / "transactions.c", *sorted(HERE.glob("keyed/*.c"))]
+    sources = sorted(HERE.rglob("*.c"))
     changed = max(path.stat().st_mtime for path in [*sources, HERE / "kload.h"])
     if PROGRAM.exists() and PROGRAM.stat().st_mtime >= changed:
         return

@@ -5,6 +5,7 @@
     command   the order of the trials
     cases     the combinations to measure
     trial     one case on one server, with the load programs of `clients`
+    mixed, tls   the trials that have readers, commits or TLS
     results   the figures of all trials, as kept in JSON
     report, targets, plot   three views of the results
 """

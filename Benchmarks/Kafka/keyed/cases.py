@@ -5,7 +5,12 @@ import dataclasses
 import itertools
 
 RECORD_BYTES = 1024
-KINDS = ("latency", "speed", "long", "restart")
+# The clients and partitions of the kinds that always use librdkafka and one server.
+FIXED = {"catch-up": (8, 16), "cold": (1, 16), "commits": (16, 16), "overload": (50, 1000),
+         "tls": (1, 1)}
+KINDS = ("latency", "speed", "long", "restart", *FIXED)
+# The kinds that compare Cordwood with itself.
+OWN_KINDS = ("restart", "overload", "tls")
 CLIENTS = ("java", "librdkafka")
 DURABILITIES = ("fsync", "os")
 # A subject is Cordwood, named by its durability, or the other server.
@@ -13,7 +18,10 @@ OTHER = "other"
 # Records a second, by the number of servers.
 RATES = {1: 5000, 3: 2000}
 # Seconds of warm-up and of measured load. A JVM needs the warm-up to compile the server.
-SECONDS = {"latency": (20, 15), "speed": (10, 10), "long": (20, 600), "restart": (20, 600)}
+SECONDS = {"latency": (20, 15), "speed": (10, 10), "long": (20, 600), "restart": (20, 600),
+           "catch-up": (10, 10), "cold": (20, 10), "commits": (15, 10), "overload": (2, 4),
+           "tls": (2, 5)}
+UNPACED = ("speed", "catch-up", "commits", "tls")
 LONG_WINDOWS = 10
 
 
@@ -30,6 +38,9 @@ class Case:
     seconds: float
 
     def __str__(self) -> str:
+        if self.kind in FIXED:
+            return (f"{self.kind}: {counted(self.producers, 'client')}, "
+                    f"{counted(self.partitions, 'partition')}")
         pace = f"{self.rate:,}/s" if self.rate else "full speed"
         return (f"{self.kind}: {self.client}, {counted(self.servers, 'server')}, "
                 f"{counted(self.producers, 'producer')}, "
@@ -62,12 +73,24 @@ class Selection:
         singles = [(kind, self.clients[0], 1, 1, partitions)
                    for kind, partitions in (("restart", self.restart_partitions),
                                             ("long", self.long_partitions)) if kind in self.kinds]
-        return [self.case(*values) for values in (*matrix, *singles)]
+        fixed = [(kind, "librdkafka", 1, *sizes)
+                 for kind, sizes in FIXED.items() if kind in self.kinds]
+        return [self.case(*values) for values in (*matrix, *singles, *fixed)]
+
+    def short_cases(self) -> list[Case]:
+        """One client's cases for the targets of speed."""
+        client = self.clients[0]
+        matrix = [(kind, client, servers, 1, partitions) for kind, servers, partitions in (
+            ("latency", 1, 100), ("latency", 1, 1000), ("speed", 1, 100), ("speed", 1, 1000),
+            ("latency", 3, 1), ("latency", 3, 100), ("speed", 3, 100))]
+        fixed = [(kind, "librdkafka", 1, *sizes) for kind, sizes in FIXED.items()]
+        return [self.case(*values) for values in (*matrix, ("speed", "librdkafka", 1, 1, 1), *fixed)
+                if values[0] in self.kinds]
 
     def case(self, kind: str, client: str, servers: int, producers: int, partitions: int) -> Case:
         warm_up, seconds = (self.scale * value for value in SECONDS[kind])
         return Case(kind, client, servers, producers, partitions,
-                    None if kind == "speed" else self.rates[servers],
+                    None if kind in UNPACED else self.rates[servers],
                     warm_up if self.warm_up_seconds is None else self.warm_up_seconds, seconds)
 
 

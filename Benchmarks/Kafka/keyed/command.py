@@ -11,14 +11,16 @@ import sys
 
 import load
 
-from . import clients, plot, report, targets, trial
-from .cases import OTHER, RECORD_BYTES, Case, counted
+from . import clients, mixed, plot, report, targets, tls, trial
+from .cases import DURABILITIES, OTHER, OWN_KINDS, RECORD_BYTES, Case, counted
 from .options import selected_cases
 from .results import Result, Run
 
 DEVICE_SECONDS = 2
 # kload and the servers' launchers report their failures with the last three.
 TRIAL_ERRORS = (clients.TrialFailed, SystemExit, AssertionError, subprocess.TimeoutExpired)
+TRIALS = {"catch-up": mixed.catch_up, "cold": mixed.cold, "commits": mixed.commits,
+          "overload": mixed.overload, "tls": tls.measure}
 
 
 def compare(options: argparse.Namespace) -> int:
@@ -68,9 +70,10 @@ def measure_all(options: argparse.Namespace) -> Run:
 
 def turns(case: Case, options: argparse.Namespace) -> list[str]:
     """The subjects in the order of their trials."""
-    others = [OTHER] if options.other and case.kind != "restart" else []
+    others = [OTHER] if options.other and case.kind not in OWN_KINDS else []
     # Partitions with several replicas sync each write, whatever their durability.
-    ours = options.durability if case.servers == 1 else [targets.SYNCED]
+    chosen = options.durability or ([targets.SYNCED] if options.short else DURABILITIES)
+    ours = chosen if case.servers == 1 else [targets.SYNCED]
     return [*ours, *others] * (1 if case.kind == "long" else options.runs)
 
 
@@ -79,7 +82,7 @@ def measure(case: Case, options: argparse.Namespace) -> Result:
     result = Result(case)
     for subject in turns(case, options):
         try:
-            figures = trial.measure(setup, case, subject)
+            figures = TRIALS.get(case.kind, trial.measure)(setup, case, subject)
         except TRIAL_ERRORS as error:
             # One failure must not discard a run of hours.
             result.failures.append(f"{subject}: {error}")

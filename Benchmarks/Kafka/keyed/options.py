@@ -52,10 +52,12 @@ def add_to(parser: argparse.ArgumentParser) -> list[argparse.Action]:
         add("--only", type=several(str, *KINDS), default=list(KINDS), metavar="LIST",
             help="kinds of measurement" + default),
         add("--targets", action="store_true", help="only the cases that a target needs"),
+        add("--short", action="store_true",
+            help="one round of the cases for the targets of speed, in about 15 minutes"),
         add("--clients", type=several(str, *CLIENTS), metavar="LIST",
             help="java, librdkafka (default: both if there is a Java client)"),
-        add("--durability", type=several(str, *DURABILITIES), default=list(DURABILITIES),
-            metavar="LIST", help="of Cordwood on one server" + default),
+        add("--durability", type=several(str, *DURABILITIES), metavar="LIST",
+            help="of Cordwood on one server (default: fsync,os; with --short, fsync)"),
         add("--partitions", type=several(count), default=[1, 16, 100, 1000], metavar="LIST",
             help="for latency and speed" + default),
         add("--servers", type=several(count, *RATES), default=list(RATES), metavar="LIST",
@@ -81,10 +83,11 @@ def add_to(parser: argparse.ArgumentParser) -> list[argparse.Action]:
 
 def selected_cases(options: argparse.Namespace) -> list[Case]:
     available = list(CLIENTS) if options.java else ["librdkafka"]
-    cases = Selection(
+    selection = Selection(
         kinds=options.only, clients=options.clients or available,
         servers=options.servers, producers=options.producers, partitions=options.partitions,
         rates={1: options.rate, 3: options.cluster_rate}, scale=options.scale,
         warm_up_seconds=options.warm_up, long_partitions=options.long_partitions,
-        restart_partitions=options.restart_partitions).cases()
+        restart_partitions=options.restart_partitions)
+    cases = selection.short_cases() if options.short else selection.cases()
     return [case for case in cases if not options.targets or targets.is_needed(case)]

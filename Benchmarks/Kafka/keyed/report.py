@@ -8,6 +8,15 @@ from .targets import Verdict
 LABELS = {
     "records_per_second": "records/s",
     "device_records_per_second": "the device alone, synced",
+    "peak_records_per_second": "records/s at the peak",
+    "saturating_records_per_second": "saturated at an offered rate of",
+    **{f"{way}_{mode}_records_per_second": f"{mode} {label}, records/s"
+       for mode in ("produce", "consume")
+       for way, label in (("plain", "in plaintext"), ("tls", "with TLS"))},
+    "cipher_records_per_second": "the cipher alone, records/s",
+    "read_megabytes_per_second": "read, MB/s",
+    "cpu_ms_per_gigabyte": "server CPU a GB, ms",
+    "commits_per_second": "commits/s",
     "acknowledged_p50_ms": "acknowledged p50, ms",
     "acknowledged_p99_ms": "acknowledged p99, ms",
     "consumed_p50_ms": "consumed p50, ms",

@@ -38,7 +38,8 @@ class Target:
     text: str
     kind: str
     servers: int
-    partitions: int
+    # None for the only number that the kind has.
+    partitions: int | None
     figure: str
     baseline: Baseline
     bound: float
@@ -46,23 +47,23 @@ class Target:
 
     def applies_to(self, case: Case) -> bool:
         return (case.kind, case.servers, case.partitions) == (
-            self.kind, self.servers, self.partitions)
+            self.kind, self.servers, self.partitions or case.partitions)
 
     def uses(self, case: Case) -> bool:
-        if self.baseline is one_partition and case.partitions == 1:
+        if self.baseline is one_partition and self.partitions and case.partitions == 1:
             case = dataclasses.replace(case, partitions=self.partitions)
         return self.applies_to(case)
 
 
 TARGETS = [
     Target("100 partitions: p50 / other's",
-           "latency", 1, 100, "acknowledged_p50_ms", other_server, 1.5),
+           "latency", 1, 100, "acknowledged_p50_ms", other_server, 0.32),
     Target("100 partitions: p99 / other's",
            "latency", 1, 100, "acknowledged_p99_ms", other_server, 1),
     Target("100 partitions: CPU a record / other's",
-           "latency", 1, 100, "cpu_us", other_server, 0.5),
+           "latency", 1, 100, "cpu_us", other_server, 0.45),
     Target("1,000 partitions: p50 / other's",
-           "latency", 1, 1000, "acknowledged_p50_ms", other_server, 1),
+           "latency", 1, 1000, "acknowledged_p50_ms", other_server, 0.32),
     Target("1,000 partitions: p99 / other's",
            "latency", 1, 1000, "acknowledged_p99_ms", other_server, 1),
     Target("1,000 partitions: p50 until consumed / other's",
@@ -70,11 +71,29 @@ TARGETS = [
     Target("1,000 partitions: p99 until consumed / other's",
            "latency", 1, 1000, "consumed_p99_ms", other_server, 0.5),
     Target("1,000 partitions: CPU a record / other's",
-           "latency", 1, 1000, "cpu_us", other_server, 0.5),
+           "latency", 1, 1000, "cpu_us", other_server, 0.45),
     Target("1,000 partitions: memory / 150 MiB",
            "latency", 1, 1000, "memory_mib", lambda *_: 150, 1),
-    Target("100 partitions: full speed / other's or 80 % of device",
-           "speed", 1, 100, "records_per_second", other_server_or_device, 1, is_minimum=True),
+    *(target for partitions in (100, 1000) for target in (
+        Target(f"{partitions:,} partitions: full speed / other's",
+               "speed", 1, partitions, "records_per_second", other_server, 1.25, is_minimum=True),
+        Target(f"{partitions:,} partitions: CPU a record at full speed / other's",
+               "speed", 1, partitions, "cpu_us", other_server, 0.7))),
+    Target("one partition: full speed / other's or 80 % of device",
+           "speed", 1, 1, "records_per_second", other_server_or_device, 1, is_minimum=True),
+    Target("catching up: bytes a second / other's",
+           "catch-up", 1, None, "read_megabytes_per_second", other_server, 1, is_minimum=True),
+    Target("catching up: CPU a byte / other's",
+           "catch-up", 1, None, "cpu_ms_per_gigabyte", other_server, 1),
+    Target("beside a cold reader: p50 / other's",
+           "cold", 1, None, "acknowledged_p50_ms", other_server, 1),
+    Target("offset commits a second / other's",
+           "commits", 1, None, "commits_per_second", other_server, 1, is_minimum=True),
+    Target("throughput at 1.5 times the saturating load / peak", "overload", 1, None,
+           "records_per_second", own("peak_records_per_second"), 0.9, is_minimum=True),
+    *(Target(f"TLS: {mode} / plaintext", "tls", 1, None, f"tls_{mode}_records_per_second",
+             own(f"plain_{mode}_records_per_second"), 0.65, is_minimum=True)
+      for mode in ("produce", "consume")),
     Target("three servers: p50 on 100 partitions / on one",
            "latency", 3, 100, "acknowledged_p50_ms", one_partition, 2),
     Target("rolls and retention: worst minute's p99 / median's",
