@@ -360,6 +360,7 @@ def test_a_keyboard_is_enough(page):
     page.keyboard.press("Enter")
     expect(page.locator("h1")).to_have_text(ORDERS)
     page.keyboard.press("Tab")  # Produce a record
+    page.keyboard.press("Tab")  # Add partitions
     page.keyboard.press("Tab")  # Delete
     page.keyboard.press("Tab")  # Partitions
     page.keyboard.press("Tab")

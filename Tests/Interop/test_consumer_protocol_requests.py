@@ -148,7 +148,7 @@ def test_the_protocol_needs_feature_level_8(make_server, has_cluster):
         return "group.version" in [row.name for row in wire.ask(api_versions()).finalized_features]
 
     def is_marked():
-        return (server.data / "store.id").read_text().split()[-1] == "8"
+        return any(int(level) >= 8 for level in (server.data / "store.id").read_text().split()[2:])
 
     settings = new_addresses() if has_cluster else {}
     server = make_server({**settings, "cluster.feature_level_max": 7})

@@ -738,7 +738,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""26bc3a500c734f1d""#,
+            etag: #""848c3f880a4f78e3""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -884,7 +884,7 @@ dialog form > :first-child { margin-top: 0; }
 dialog label input:not([type=checkbox]), dialog label select { width: 100%; margin-top: 4px; }
 dialog .data { max-height: 240px; }
 .pair { display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 16px; align-items: end; }
-.actions { display: flex; gap: 10px; }
+.actions { display: flex; flex-wrap: wrap; gap: 10px; }
 
 /* Tables and lists */
 
