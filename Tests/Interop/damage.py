@@ -23,6 +23,8 @@ FRAME_HEADER_SIZE = 80
 FRAME_HEADER = struct.Struct(">5xB2xII16xQQq20xI")
 BATCH, MARK, HEAD, START = 1, 2, 6, 7
 CHECKPOINT_SLOT_SIZE = 512
+# Partition, topic id and durable end offset in a record of `hardstate`.
+JOURNAL_RECORD = struct.Struct(">8xI4x16s64xq24x")
 REPLICA_FOLDER = re.compile(r"([0-9a-f]{32})-(\d+)(?:-(\d+))?")
 
 GROUPS_TOPIC = "__cordwood_groups"
@@ -134,6 +136,13 @@ def checkpointed_start(folder: pathlib.Path) -> int:
              for position in range(0, len(data), CHECKPOINT_SLOT_SIZE))
     return max((int.from_bytes(slot[40:48], "big") for slot in slots
                 if has_checksum(slot, CHECKPOINT_SLOT_SIZE)), default=0)
+
+
+def recorded_ends(data: pathlib.Path) -> dict[tuple[str, int], int]:
+    """The end offsets in a server's journal, by topic id and partition; they lag by a second."""
+    journal = (data / "hardstate").read_bytes()
+    return {(topic.hex(), partition): end for partition, topic, end
+            in JOURNAL_RECORD.iter_unpack(journal[:len(journal) // 128 * 128])}
 
 
 def differences(log: Log, directories: Iterable[pathlib.Path], last_index: int | None = None,

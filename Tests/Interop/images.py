@@ -5,20 +5,17 @@ import copy
 import os
 import pathlib
 import shutil
-import struct
 import typing
 from collections.abc import Iterator
 
 from clients import access
-from damage import Log, Replica
+from damage import Log, Replica, recorded_ends
 from file_pairs import PARTITIONS
 from repairs import SECONDS
 from sites import COMPACTED, Site, Verdict
 
 # The attributes in which a site remembers what it has acknowledged.
 KNOWLEDGE = ("contents", "records", "offsets", "principals", "producer", "sequences")
-# Partition, topic id and durable end offset in a record of `hardstate`.
-JOURNAL_RECORD = struct.Struct(">8xI4x16s64xq24x")
 STANDALONE_GROUPS = (b"cordgrps".hex() + "0" * 16, 0)
 
 
@@ -157,9 +154,7 @@ class Images:
         """The logs whose end is not in a journal yet, so that its loss could not be noticed."""
         site = self.site
         for server in site.running():
-            journal = (server.data / "hardstate").read_bytes()
-            ends = {(topic.hex(), partition): end for partition, topic, end
-                    in JOURNAL_RECORD.iter_unpack(journal[:len(journal) // 128 * 128])}
+            ends = recorded_ends(server.data)
             for log in [*site.contents, *site.group_logs]:
                 folder = site.folder(log, server)
                 key = STANDALONE_GROUPS if folder.name == "groups" else log[1:]

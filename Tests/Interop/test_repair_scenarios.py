@@ -64,6 +64,9 @@ def test_a_log_cut_back_into_an_earlier_term_ends_no_server_and_loses_nothing(cl
         cluster.lead({log: leader})
         cluster.write(logs, 5)
     cluster.wait_until_equal(logs)
+    # A cut of entries that the journal does not have yet looks like an incomplete write.
+    cluster.wait_for(lambda: [] if damage.recorded_ends(second.data).get(log[1:]) == 10 else [
+        f"the journal lacks the end of {log}"])
     third.crash()
     cluster.write(logs, 1)
     first.crash()
