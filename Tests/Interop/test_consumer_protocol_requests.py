@@ -147,8 +147,8 @@ def test_the_protocol_needs_feature_level_8(make_server, has_cluster):
     def has_feature(wire):
         return "group.version" in [row.name for row in wire.ask(api_versions()).finalized_features]
 
-    def is_marked():
-        return any(int(level) >= 8 for level in (server.data / "store.id").read_text().split()[2:])
+    def marks():
+        return (server.data / "store.id").read_text().split()[2:]
 
     settings = new_addresses() if has_cluster else {}
     server = make_server({**settings, "cluster.feature_level_max": 7})
@@ -158,19 +158,20 @@ def test_the_protocol_needs_feature_level_8(make_server, has_cluster):
         assert join_error(group, topics=["orders"]) == UNSUPPORTED_VERSION
         assert group.describe().error_code == UNSUPPORTED_VERSION
         assert replace_group_configs(wire, "early", {SESSION: "9000"}) == INVALID_CONFIG
-        assert not has_feature(wire) and not is_marked()
+        assert not has_feature(wire) and marks() == (["7"] if has_cluster else [])
     assert server.stop() == 0
 
     server.settings = settings
     with Wire(server.start()) as wire:
         eventually(lambda: has_feature(wire), SECONDS, "the feature level")
-    assert is_marked() == has_cluster, "a standalone server can roll back until the first use"
+    # A standalone server can roll back until the first use, and then needs no more than level 8.
+    assert marks() == (["9"] if has_cluster else [])
     member = start_member(server, "confluent", "early", "orders", protocol="consumer")
     try:
         settle([member], 1)
     finally:
         member.kill()
-    assert is_marked()
+    assert marks() == ["9" if has_cluster else "8"]
 
 
 def test_members_and_settings_survive_a_crash_and_the_founding_of_a_cluster(make_server):
