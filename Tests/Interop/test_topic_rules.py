@@ -5,12 +5,13 @@ import json
 import subprocess
 import time
 
+import grpc
 import pytest
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import ElectionType, KafkaException, Producer, TopicPartition
 from confluent_kafka import admin as kafka
 
 from batches import batch, record
-from clients import Client
+from clients import Client, clusters
 from cluster import SECONDS, Cluster, cluster  # noqa: F401 (a fixture)
 from kafka_clients import CONFLUENT, Record
 from kafka_wire import Wire, produce, produced
@@ -39,6 +40,16 @@ def delivery_error(server, topic, **fields):
     producer.produce(topic, b"x", on_delivery=lambda error, _: errors.append(error), **fields)
     producer.flush(SECONDS)
     return errors[0] and errors[0].code()
+
+
+def lead(cluster, topic, *servers):  # noqa: F811
+    """Asks for an order of replicas and its preferred leader; returns whether that one leads."""
+    with grpc.insecure_channel(cluster.servers[1].address) as channel:
+        Client(channel).cluster.MovePartition(
+            clusters.MovePartitionRequest(topic=topic, servers=map(str, servers)), timeout=SECONDS)
+    admin = cluster.admin()
+    admin.elect_leaders(ElectionType.PREFERRED, [TopicPartition(topic, 0)]).exception(SECONDS)
+    return cluster.leader(topic) == servers[0]
 
 
 def level_of(server):
@@ -106,6 +117,15 @@ def test_the_default_policy_compacts_the_topics_of_users(cluster):  # noqa: F811
         assert delivery_error(first, "plain") is None
         CONFLUENT.write(first, "table", [Record(b"k", b"old"), Record(b"k", b"new")])
         eventually(lambda: other.command("consume", "table") == "new\n")
+        for server in cluster.servers.values():
+            server.kill()
+        for server in cluster.servers.values():
+            server.start()
+        cluster.wait_until_in_sync("table")
+        for number in cluster.servers:
+            others = [each for each in cluster.servers if each != number]
+            eventually(lambda number=number, others=others: lead(cluster, "table", number, *others))
+            assert delivery_error(cluster.servers[number], "table") == INVALID_RECORD
         groups = other.command("topic", "config", "__cordwood_groups", "-o", "json")
         assert "compact" not in json.dumps(json.loads(groups))
         question = refusal(first, "topic", "defaults", "--reset", "cleanup.policy")
@@ -146,8 +166,11 @@ def test_a_cluster_that_is_held_at_level_8_refuses_them(binary, tmp_path):
         assert "level 9" in refusal(server, "topic", "create", "t", *LIMITS)
         assert "level 9" in refusal(
             server, "topic", "defaults", "--set", "cleanup.policy=compact", "--yes")
-        with pytest.raises(KafkaException, match="level 9"):
-            set_password(server, b"salt")
+        for size in (7, 65):
+            with pytest.raises(KafkaException, match="level 9"):
+                set_password(server, b"s" * size)
+        for size in (8, 64):
+            set_password(server, b"s" * size)
         # Earlier releases store this value too.
         server.command("topic", "create", "t", "--set", "message.timestamp.after.max.ms=3600000")
         assert level_of(server) == ["8"]
