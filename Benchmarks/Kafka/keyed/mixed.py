@@ -101,7 +101,7 @@ def commits(setup: Setup, case: Case, subject: str) -> Figures:
 
 
 def overload(setup: Setup, case: Case, subject: str) -> Figures:
-    """Raises the rate step by step, until one step after the first that saturates the server."""
+    """Raises the rate step by step, until the throughput of a saturated server stops rising."""
     def throughput(step: int) -> float:
         paced = dataclasses.replace(case, rate=offered(step))
         return trial.measure(setup, paced, subject)["records_per_second"]
@@ -109,12 +109,12 @@ def overload(setup: Setup, case: Case, subject: str) -> Figures:
     def offered(step: int) -> int:
         return round(OVERLOAD_RATE * OVERLOAD_FACTOR ** step)
 
-    peak = 0.0
+    peak, is_saturated = 0.0, False
     for step in range(OVERLOAD_STEPS):
         rate = throughput(step)
-        peak = max(peak, rate)
-        if rate < SATURATED_SHARE * offered(step):
-            beyond = throughput(step + 1)
-            return {"saturating_records_per_second": offered(step),
-                    "peak_records_per_second": max(peak, beyond), "records_per_second": beyond}
+        # While the throughput still rises, the step before was not the peak.
+        if is_saturated and rate <= peak:
+            return {"saturating_records_per_second": offered(step - 1),
+                    "peak_records_per_second": peak, "records_per_second": rate}
+        peak, is_saturated = max(peak, rate), rate < SATURATED_SHARE * offered(step)
     raise TrialFailed(f"{offered(OVERLOAD_STEPS - 1):,} records a second did not saturate it")
