@@ -98,6 +98,8 @@ struct StartPositions: Sendable {
     /// Reads until the end, or until another server leads one of the partitions.
     ///
     /// A server that is cut off from the others has no new records, and must not keep its readers.
+    /// Not inlined: the optimizer of Swift 6.3.1 crashes on the caller otherwise.
+    @inline(never)
     func whileLeading(_ read: @escaping @Sendable () async throws -> Void) async throws {
         // A server without a cluster always leads.
         guard !broker.servers.isEmpty else { return try await read() }
