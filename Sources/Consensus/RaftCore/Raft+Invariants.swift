@@ -17,7 +17,7 @@ extension Raft {
         precondition(outbox.isEmpty || savedVersion < version, "messages wait for nothing")
         precondition(
             outbox.count <= 16 * (Configuration.membersMax + 1), "too many messages wait")
-        if case .leader(let leadership) = state { check(leadership) }
+        if leads { check(leadership) }
         if case .candidate = state {
             precondition(hardState.vote == id, "a candidate votes for itself")
         }

@@ -61,6 +61,8 @@ public struct Raft: Sendable {
     var members: MemberHistory
 
     var state: State
+    /// Read it through ``leadership``; as a payload of the state, each read would copy it.
+    var latestLeadership = Leadership(firstIndex: .zero, progress: [])
     /// The leader of this term, if known.
     public internal(set) var leader: ReplicaID?
     var clock = ElectionClock()
@@ -104,12 +106,12 @@ public struct Raft: Sendable {
     /// The code paths that this replica has taken, for tests.
     public internal(set) var marks = Marks()
 
-    /// The role, with the state that only this role has.
+    /// The role, with the ballot of an election.
     enum State: Sendable {
         case follower
         case preCandidate(Ballot)
         case candidate(Ballot)
-        case leader(Leadership)
+        case leader
     }
 
     /// Restores a replica from disk, as a follower.
@@ -177,16 +179,13 @@ public struct Raft: Sendable {
     /// Whether the replica leads and has committed an entry of its own term.
     ///
     /// Only then does a leader know the commit index.
-    public var isReady: Bool {
-        guard case .leader(let leadership) = state else { return false }
-        return commit >= leadership.firstIndex
-    }
+    public var isReady: Bool { leads && commit >= leadership.firstIndex }
     /// Returns the term of an entry, if known.
     public func term(at index: LogIndex) -> Term? { entries.term(at: index) }
 
     /// Whether the group has no other members.
     public var followersAreNone: Bool {
-        guard case .leader(let leadership) = state else { return isOnlyMember }
+        guard leads else { return isOnlyMember }
         return leadership.progress.isEmpty
     }
 
@@ -200,7 +199,7 @@ public struct Raft: Sendable {
 
     /// The leader's view of the other members; empty unless this replica leads.
     public var followers: [FollowerReport] {
-        guard case .leader(let leadership) = state else { return [] }
+        guard leads else { return [] }
         return leadership.progress.map {
             FollowerReport(
                 $0, isVoter: configuration.isVoter($0.id),
@@ -216,7 +215,7 @@ public struct Raft: Sendable {
     ///   - bytes: The size of the entries.
     public func proposalRefusal(expecting term: Term?, bytes: Int) -> ProposalRefusal? {
         if hasFailed { return .storageFailed }
-        guard case .leader(let leadership) = state else { return .notLeader(leader: leader) }
+        guard leads else { return .notLeader(leader: leader) }
         if let term, term != self.term { return .staleTerm(self.term) }
         if leadership.transfer != nil { return .transferring }
         let waiting = entries.bytes(upTo: lastIndex) - entries.bytes(upTo: commit)

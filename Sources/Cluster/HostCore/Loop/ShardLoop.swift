@@ -184,8 +184,10 @@ package final class ShardLoop<Open: ShardReplica> {
             node.vouch()
             ended += host.endTurn()
         }
+        var hasReads = false
         for output in ended {
             switch output {
+            case .event(_, .readReady): hasReads = true
             case .remove(let replica, let removal) where replica.owner != nil:
                 add(.removeSegments(replica.group, removal))
             case .journalFailed(let error): outputs += replicas.map { .journalFailed($0, error) }
@@ -193,6 +195,7 @@ package final class ShardLoop<Open: ShardReplica> {
             }
         }
         performRepairs()
+        guard hasReads else { return ended }
         // Callers may read as soon as their leader is confirmed.
         for place in ended.indices.reversed() {
             guard case .event(let replica, .readReady) = ended[place] else { continue }

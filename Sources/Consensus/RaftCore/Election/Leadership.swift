@@ -62,19 +62,12 @@ extension Raft {
     /// The leadership state, modified in place; the replica must be the leader.
     var leadership: Leadership {
         get {
-            guard case .leader(let leadership) = state else {
-                preconditionFailure("\(id) does not lead")
-            }
-            return leadership
+            precondition(leads, "\(id) does not lead")
+            return latestLeadership
         }
         _modify {
-            guard case .leader(var leadership) = state else {
-                preconditionFailure("\(id) does not lead")
-            }
-            // Release the state's copy, so that the mutation copies nothing.
-            state = .follower
-            defer { state = .leader(leadership) }
-            yield &leadership
+            precondition(leads, "\(id) does not lead")
+            yield &latestLeadership
         }
     }
 

@@ -28,7 +28,9 @@ extension Raft {
     ///
     /// A log that is being rebuilt passes through the members of earlier times.
     public var isAlone: Bool {
-        configuration.voters == [id] && !configuration.isJoint && !isRebuilding
+        let configuration = configuration
+        return configuration.voters.count == 1 && configuration.voters[0] == id
+            && !configuration.isJoint && !isRebuilding
     }
 
     /// Whether the replica may lack entries that it acknowledged, or does not know their terms.
@@ -187,7 +189,7 @@ extension Raft {
         into effects: inout [Effect]
     ) {
         let wasFollower = role == .follower
-        if case .leader(let leadership) = state { abdicate(leadership, reason, into: &effects) }
+        if leads { abdicate(leadership, reason, into: &effects) }
         let isChanged = role != .follower || newTerm != term || newLeader != leader
         if newTerm > term {
             // A new term begins without a vote.

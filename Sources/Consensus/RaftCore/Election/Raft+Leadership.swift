@@ -10,12 +10,11 @@ extension Raft {
         precondition(hardState.vote == id, "a leader has voted for itself")
         if configuration.isJoint { marks.insert(.leaderElectedInJointConfiguration) }
         let next = lastIndex.next
-        state = .leader(
-            Leadership(
-                firstIndex: next,
-                progress: configuration.members.filter { $0 != id }.map {
-                    Progress(id: $0, next: next)
-                }))
+        state = .leader
+        leadership = Leadership(
+            firstIndex: next,
+            progress: configuration.members.filter { $0 != id }.map { Progress(id: $0, next: next) }
+        )
         leader = id
         clock.failedRounds = 0
         clock.elapsed = 0

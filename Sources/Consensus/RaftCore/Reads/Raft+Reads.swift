@@ -40,6 +40,7 @@ extension Raft {
     /// Starts the reads that arrived before the no-op was committed.
     mutating func beginEarlyReads(into effects: inout [Effect]) {
         let reads = leadership.earlyReads
+        guard !reads.isEmpty else { return }
         leadership.earlyReads = []
         for read in reads { begin(read, into: &effects) }
     }

@@ -48,7 +48,7 @@ extension Raft {
 
     /// Has the voter with the most entries campaign at once, as a leader that cannot go on.
     func nameSuccessor(into effects: inout [Effect]) {
-        guard case .leader(let leadership) = state else { return }
+        guard leads else { return }
         let heir = leadership.progress
             .filter { configuration.voters.contains($0.id) && ($0.isActive || $0.wasActive) }
             .max { ($0.match, $0.id) < ($1.match, $1.id) }

@@ -281,6 +281,9 @@ extension Raft {
     mutating func advanceCommit(into effects: inout [Effect]) {
         guard leads else { return }
         let own = min(durableIndex, lastIndex)
+        guard own > commit || leadership.progress.contains(where: { $0.match > commit }) else {
+            return
+        }
         func reached(_ voters: [ReplicaID]) -> [UInt64] {
             voters.map { voter in
                 if voter == id { return own.rawValue }

@@ -75,16 +75,16 @@ public final class ReplicaNode {
         }
     }
 
-    /// An action for the owner.
+    /// An action for the owner; large and rare ones are boxed.
     public enum Output {
         /// Send a message to another node.
         case send(NodeMessage)
         /// Run the round on other threads; then call ``endSync(_:_:)``.
         case sync(SyncRound)
         /// Read entries on another thread; then call ``endRead(_:_:)``.
-        case read(EntryRead)
+        indirect case read(EntryRead)
         /// Delete the files of old segments on another thread.
-        case remove(Replica, SegmentRemoval)
+        indirect case remove(Replica, SegmentRemoval)
         /// Bring the logs' settings up to date with every change that was acknowledged before this
         /// output; then call ``applyRetention(to:)``. If the owner cannot, the output recurs.
         case expired([ExpiredRecords])
@@ -98,7 +98,7 @@ public final class ReplicaNode {
         /// An event of a replica, for those who asked for it, logs and metrics.
         case event(Replica, ReplicaEvent)
         /// The journal has failed, and all replicas with it.
-        case journalFailed(FileError)
+        indirect case journalFailed(FileError)
     }
 
     /// The node's settings.
@@ -317,8 +317,11 @@ public final class ReplicaNode {
         }
         changed.removeAll(keepingCapacity: true)
         if commons.shardCount > 1 { watchShards() }
-        defer { outputs = [] }
-        return outputs
+        let ended = outputs
+        outputs = []
+        // The next turn is likely to have as many.
+        outputs.reserveCapacity(ended.count)
+        return ended
     }
 
     /// Tells the other shards that no more turns follow.
@@ -356,7 +359,7 @@ public final class ReplicaNode {
         cachedBytes += replica.cache.bytes
         limitCaches(after: replica)
         for output in wanted { take(output, of: replica) }
-        wanted.removeAll(keepingCapacity: true)
+        if !wanted.isEmpty { wanted.removeAll(keepingCapacity: true) }
         swap(&wanted, &scratch)
         if !replica.isAwake, !replica.isQuiet {
             replica.isAwake = true

@@ -29,7 +29,7 @@ extension Replica {
         inputCount &+= 1
         raft.receive(input, into: &effects)
         for effect in effects { perform(effect, carrying: message, into: &outputs) }
-        effects.removeAll(keepingCapacity: true)
+        if !effects.isEmpty { effects.removeAll(keepingCapacity: true) }
         swap(&effects, &self.effects)
     }
 

@@ -5,11 +5,13 @@ public import RaftCore
 public import Records
 
 /// An action that the node performs for a replica, in the given order.
+///
+/// Here and in the events, large and rare cases are boxed: each append copies several of these values.
 enum ReplicaOutput {
     /// Send a message to a peer.
     case send(PeerMessage)
     /// Read entries, then call ``Replica/finish(_:with:into:)``.
-    case read(StoredRequest, EntryReader)
+    indirect case read(StoredRequest, EntryReader)
     /// Save the term and the vote; then call ``Replica/hardStateSaved(version:into:)``.
     case saveHardState(HardState, version: UInt64)
     /// The log has unsynced writes (``Replica/beginSync()``).
@@ -26,18 +28,18 @@ public enum ReplicaEvent: Sendable {
     /// All entries up to this index are committed, and the log's snapshot includes their records.
     case committed(LogIndex)
     /// The role, the leader or the term has changed.
-    case roleChanged(RoleReport)
-    case membersChanged(Configuration)
+    indirect case roleChanged(RoleReport)
+    indirect case membersChanged(Configuration)
     case readReady(ReadID, LogIndex)
     case readFailed(ReadID)
-    case changeEnded(ChangeRefusal?)
+    indirect case changeEnded(ChangeRefusal?)
     case transferEnded
     /// The disk is full; the entries were not written.
-    case diskFull(LogError)
+    indirect case diskFull(LogError)
     /// The log has failed: the replica does nothing until it is reopened.
-    case failed(LogError)
+    indirect case failed(LogError)
     /// A segment could not be begun or removed; the next attempt follows by itself.
-    case housekeepingFailed(LogError)
+    indirect case housekeepingFailed(LogError)
     /// An entry that another replica needs cannot be read.
     case unreadable(LogIndex)
     /// Another replica's copy does not fit a damaged entry, as after compaction; only a rebuild helps.

@@ -68,10 +68,12 @@ final class Catalog: Sendable {
     /// All topics with their partitions, by name.
     var all: [Entry] { state.withLock { state in state.sorted.compactMap { state.entries[$0] } } }
 
-    /// The topic whose name has the same bytes; `String` equality takes U+212A for `K`.
+    /// The topic whose name has the same bytes.
+    ///
+    /// `String` equality takes U+212A for `K`. Names of topics are ASCII, so such spellings are longer.
     subscript(_ name: String) -> Entry? {
         state.withLock { $0.entries[name] }.flatMap {
-            $0.topic.name.utf8.elementsEqual(name.utf8) ? $0 : nil
+            $0.topic.name.utf8.count == name.utf8.count ? $0 : nil
         }
     }
 

@@ -34,9 +34,10 @@ public struct LogSnapshot: Sendable {
     public var segmentCount: Int { closed.count + 1 }
 
     /// The snapshot for a kind of reader: for committed records it ends at the last stable offset.
-    package func limited(to isolation: Isolation) -> LogSnapshot {
+    package consuming func limited(to isolation: Isolation) -> LogSnapshot {
         var limited = self
-        limited.highWatermark = isolation == .committed ? lastStableOffset : uncommittedEnd
+        limited.highWatermark =
+            isolation == .committed ? limited.lastStableOffset : limited.uncommittedEnd
         return limited
     }
 
