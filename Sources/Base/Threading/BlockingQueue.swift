@@ -63,14 +63,6 @@ package final class BlockingQueue<Element: Sendable>: @unchecked Sendable {
         return true
     }
 
-    /// Wakes a thread that was left asleep by ``push(_:canWait:)``.
-    package func wake() {
-        pthread_mutex_lock(mutex)
-        let wakes = waiting > 0 && !elements.isEmpty
-        pthread_mutex_unlock(mutex)
-        if wakes { pthread_cond_signal(condition) }
-    }
-
     /// Takes all elements, waiting for the first one if the queue is empty; none after a timeout.
     @inlinable
     package func takeAll(waiting milliseconds: Int) -> Deque<Element> {

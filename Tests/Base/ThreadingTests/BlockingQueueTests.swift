@@ -19,20 +19,4 @@ struct BlockingQueueTests {
         queue.close()
         #expect(!queue.push(5, canWait: true))
     }
-
-    @Test("gives elements that can wait as soon as it is woken", .timeLimit(.minutes(10)))
-    func wake() {
-        let (queue, taken) = (BlockingQueue<Int>(), BlockingQueue<Int>())
-        let thread = DedicatedThread {
-            while taken.push(queue.takeAll(waiting: 3_600_000).count) {}
-        }
-        for _ in 0..<100 {
-            queue.push(1, canWait: true)
-            queue.wake()
-            #expect(taken.takeOne() == 1)
-        }
-        taken.close()
-        queue.close()
-        thread.join()
-    }
 }

@@ -63,11 +63,12 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         var roles: [TransactionRole?] = []
         if batches.contains(where: { $0.part != nil }) {
             roles = batches.map { $0.part?.role }
-            for case .marker(let transaction)? in batches.lazy.map(\.part) {
-                gate.noteEnd(of: transaction)
+            for batch in batches {
+                if case .marker(let transaction) = batch.part { gate.noteEnd(of: transaction) }
             }
         }
-        return try node.append(batches.map(\.buffer), as: roles, bytes: bytes, to: replica)
+        // A key path of a generic type would be instantiated for each call.
+        return try node.append(batches.map { $0.buffer }, as: roles, bytes: bytes, to: replica)
     }
 
     /// Keeps a batch that the log has refused, if only its admission is missing; returns whether it does.

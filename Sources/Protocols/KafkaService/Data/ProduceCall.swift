@@ -19,7 +19,7 @@ internal import Traces
 /// With `acks` 1 and -1 alike, the response is sent once the batches are as durable as the topic's
 /// settings require. With 0 there is no response, so a failure closes the connection: the protocol
 /// has no other way to report it.
-final class ProduceCall: Sendable {
+final class ProduceCall: AppendReceiver {
     /// A batch with its partition, and the position of its row in the response.
     struct Entry: Sendable {
         var partition: Partition
@@ -70,16 +70,19 @@ final class ProduceCall: Sendable {
         var group = AppendGroup()
         for place in first..<entries.count {
             let entry = entries[place]
-            if entry.partition.onRoom(for: entry.batch.count, { onRoom(place) }) { return false }
-            group.append(entry.batch, to: entry.partition, trace: trace, as: entry.part) {
-                self.finish(entry, $0)
+            let (partition, size) = (entry.partition, entry.batch.count)
+            if partition.lacksRoom(for: size), partition.onRoom(for: size, { onRoom(place) }) {
+                return false
             }
+            group.append(
+                entry.batch, to: partition, trace: trace, as: entry.part, for: self, place: place)
         }
         finishRow { _ in }
         return true
     }
 
-    private func finish(_ entry: Entry, _ result: Result<Appended, Fault>) {
+    func complete(_ place: Int, with result: Result<Appended, Fault>) {
+        let entry = entries[place]
         let logStart = entry.partition.logStartOffset.rawValue
         finishRow { state in
             Self.fill(

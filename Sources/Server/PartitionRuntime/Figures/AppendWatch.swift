@@ -52,18 +52,16 @@ struct AppendWatch {
 }
 
 extension ServerMeters {
-    /// Adds the times of committed batches.
+    /// Adds the times of a committed batch.
     ///
-    /// - Parameter isAlone: Whether no other server had to have the batches.
-    func add(_ times: [AppendWatch.Times], isAlone: Bool) {
-        for batch in times {
-            let start = batch.start
-            produce.record(nanoseconds: batch.committed - start.arrived)
-            stages.queue.record(nanoseconds: start.taken - start.arrived)
-            stages.append.record(nanoseconds: start.written - start.taken)
-            if let synced = batch.synced { stages.sync.record(nanoseconds: synced - start.written) }
-            guard !isAlone else { continue }
-            stages.replicate.record(nanoseconds: batch.committed - (batch.synced ?? start.written))
-        }
+    /// - Parameter isAlone: Whether no other server had to have the batch.
+    func add(_ batch: AppendWatch.Times, isAlone: Bool) {
+        let start = batch.start
+        produce.record(nanoseconds: batch.committed - start.arrived)
+        stages.queue.record(nanoseconds: start.taken - start.arrived)
+        stages.append.record(nanoseconds: start.written - start.taken)
+        if let synced = batch.synced { stages.sync.record(nanoseconds: synced - start.written) }
+        guard !isAlone else { return }
+        stages.replicate.record(nanoseconds: batch.committed - (batch.synced ?? start.written))
     }
 }

@@ -6,27 +6,57 @@ package import Records
 internal import Threading
 package import Traces
 
-/// Appends to several partitions, for which each log thread is woken once, when the value ends.
+/// The caller of several appends, which needs no callback for each of them.
+package protocol AppendReceiver: AnyObject, Sendable {
+    /// Takes the outcome of the batch at a place; called once for each, on any thread.
+    func complete(_ place: Int, with outcome: Result<Appended, Fault>)
+}
+
+/// The destination of one batch's outcome.
+struct AppendReply: Sendable {
+    let receiver: any AppendReceiver
+    var place = 0
+
+    func complete(_ outcome: Result<Appended, Fault>) { receiver.complete(place, with: outcome) }
+}
+
+/// Appends to several partitions, of which each log thread learns in one command, when the value ends.
 ///
-/// A thread that is woken for the first batch of a request syncs that one alone, and the request
-/// then waits for a second sync.
+/// A thread that learns of the first batch of a request syncs that one alone, and the request then
+/// waits for a second sync.
 package struct AppendGroup: ~Copyable {
-    private var shards: [LogShard] = []
+    /// The size of batches after which the threads learn of them earlier, in bytes.
+    ///
+    /// The appends of other callers to these partitions wait as long.
+    private static let bytesMax = 256 << 10
+
+    private var unannounced: [(shard: LogShard, partitions: [Partition])] = []
+    private var byteCount = 0
 
     package init() {}
 
     /// Queues a batch like ``Partition/append(_:trace:completion:)``.
     package mutating func append(
         _ batch: BatchBuffer, to partition: Partition, trace: TraceContext?,
-        as part: TransactionPart? = nil,
-        completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
+        as part: TransactionPart?, for receiver: any AppendReceiver, place: Int
     ) {
-        partition.append(
-            batch, inTerm: nil, trace: trace, wakes: false, as: part, completion: completion)
-        if !shards.contains(where: { $0 === partition.shard }) { shards.append(partition.shard) }
+        byteCount += batch.count
+        let reply = AppendReply(receiver: receiver, place: place)
+        if partition.queue(batch, inTerm: nil, trace: trace, as: part, reply: reply) {
+            if let known = unannounced.firstIndex(where: { $0.shard === partition.shard }) {
+                unannounced[known].partitions.append(partition)
+            } else {
+                unannounced.append((partition.shard, [partition]))
+            }
+        }
+        guard byteCount >= Self.bytesMax else { return }
+        announce()
+        (unannounced, byteCount) = ([], 0)
     }
 
-    deinit {
-        for shard in shards { shard.queue.wake() }
+    deinit { announce() }
+
+    private func announce() {
+        for (shard, partitions) in unannounced { shard.queue.push(.ready(partitions)) }
     }
 }

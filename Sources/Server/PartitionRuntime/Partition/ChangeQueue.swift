@@ -93,6 +93,7 @@ struct Subscribers {
     @discardableResult
     mutating func noteChange(isUrgent: Bool) -> [ChangeQueue.Callback] {
         version += 1
+        guard !entries.isEmpty else { return [] }
         entries.removeAll { $0.queue.isClosed }
         return entries.compactMap { $0.queue.add($0.slot, isUrgent: isUrgent) }
     }

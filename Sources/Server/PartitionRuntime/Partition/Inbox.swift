@@ -16,7 +16,7 @@ struct Inbox {
     /// A queued batch.
     struct Entry: QueuedBatch {
         var buffer: BatchBuffer
-        var pending: PendingBatch
+        var reply: AppendReply
         var recordCount: Int
         /// The only term in which the batch may be appended; `nil` for any.
         var term: Term?
@@ -37,7 +37,7 @@ struct Inbox {
     private(set) var byteCount = 0 { didSet { limits.add(byteCount - oldValue) } }
     private let limits: QueueLimits
     /// Whether the log thread was told that batches are queued.
-    var isAnnounced = false
+    private var isAnnounced = false
     /// The fault for further appends, if they are refused.
     var refusal: Fault?
     /// Callbacks of callers that wait for room.
@@ -53,13 +53,13 @@ struct Inbox {
     /// Queues a validated batch.
     mutating func add(
         _ buffer: BatchBuffer, recordCount: Int, inTerm term: Term?, trace: TraceContext?,
-        as part: TransactionPart? = nil, _ pending: PendingBatch
+        as part: TransactionPart? = nil, reply: AppendReply
     ) {
         sealBuilder()
         byteCount += buffer.count
         entries.append(
             Entry(
-                buffer: buffer, pending: pending, recordCount: recordCount, term: term,
+                buffer: buffer, reply: reply, recordCount: recordCount, term: term,
                 arrived: .now, traces: Self.traces(trace), part: part))
     }
 
@@ -97,19 +97,28 @@ struct Inbox {
         builderCapacity = min(Self.recordBatchSize, builder.size + 128)
         entries.append(
             Entry(
-                buffer: builder.finish(nextCapacity: builderCapacity), pending: pending,
+                buffer: builder.finish(nextCapacity: builderCapacity),
+                reply: AppendReply(receiver: pending),
                 recordCount: count, arrived: builderArrived, traces: builderTraces))
         builderTraces = []
         byteCount += BatchHeader.size
         builderPending = nil
     }
 
+    /// Notes that the log thread is told of the queued batches; returns whether the caller has to do so.
+    mutating func beginAnnouncement() -> Bool {
+        defer { isAnnounced = true }
+        return !isAnnounced
+    }
+
     /// Removes and returns all queued batches.
-    mutating func takeAll() -> [Entry] {
+    ///
+    /// - Parameter spare: An empty array, whose memory the next batches use.
+    mutating func takeAll(reusing spare: consuming [Entry] = []) -> [Entry] {
         sealBuilder()
         isAnnounced = false
         let taken = entries
-        entries = []
+        entries = consume spare
         return taken
     }
 

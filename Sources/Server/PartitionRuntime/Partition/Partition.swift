@@ -71,9 +71,11 @@ public final class Partition: Sendable {
         var readFailures = ReadFailures()
 
         /// Whether the partition has a leader, here or elsewhere, or has failed.
-        var isSettled: Bool { leadingTerm != nil || follows || refusal != nil }
+        var isSettled: Bool { leadingTerm != nil || follows || isWithdrawn }
 
-        var isFollowingClosely: Bool { follows && !isLagging && refusal == nil }
+        var isFollowingClosely: Bool { follows && !isLagging && !isWithdrawn }
+
+        var isWithdrawn: Bool { if case .some = refusal { true } else { false } }
 
         mutating func show(_ snapshot: consuming LogSnapshot) {
             bounds = snapshot.logStartOffset..<snapshot.highWatermark
@@ -263,35 +265,45 @@ public final class Partition: Sendable {
     /// Appends a batch only if the partition is led here in a given term.
     ///
     /// - Parameters:
-    ///   - wakes: Whether to wake the log thread; `false` only for an ``AppendGroup``.
     ///   - part: The part that the batch plays in a transaction.
     ///   - usesReserve: Whether the batch ends a transaction, so that neither a full disk nor a full
     ///     queue refuses it.
     package func append(
-        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil, wakes: Bool = true,
+        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil,
         as part: TransactionPart? = nil, usesReserve: Bool = false,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
-        let accepted: BatchBuffer
+        let reply = AppendReply(receiver: PendingBatch(completion))
+        if queue(
+            batch, inTerm: term, trace: trace, as: part, usesReserve: usesReserve, reply: reply)
+        {
+            announce()
+        }
+    }
+
+    /// Validates a batch and adds it to the inbox; returns whether the caller has to tell the log thread.
+    func queue(
+        _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext?, as part: TransactionPart?,
+        usesReserve: Bool = false, reply: AppendReply
+    ) -> Bool {
         do throws(Fault) {
-            accepted = try accept(batch, as: part)
+            let accepted = try accept(batch, as: part)
+            let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
+            return try inbox.withLock { inbox throws(Fault) -> Bool in
+                // Use the size before compression: callers waited for that much room.
+                let refusal =
+                    usesReserve
+                    ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: batch.count)
+                if let refusal { throw refusal }
+                inbox.add(
+                    accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part,
+                    reply: reply)
+                return inbox.beginAnnouncement()
+            }
         } catch {
-            completion(.failure(error))
-            return
+            reply.complete(.failure(error))
+            return false
         }
-        let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
-        let pending = PendingBatch(completion)
-        let refusal = inbox.withLock { inbox -> Fault? in
-            // Use the size before compression: callers waited for that much room.
-            let refusal =
-                usesReserve ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: batch.count)
-            if let refusal { return refusal }
-            inbox.add(
-                accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part, pending)
-            announce(&inbox, wakes: wakes)
-            return nil
-        }
-        if let refusal { pending.complete(.failure(refusal)) }
     }
 
     /// The batch as it is to be stored.
@@ -358,14 +370,14 @@ public final class Partition: Sendable {
             .violation(hasKey: record.key != nil, timestamp: record.timestamp, at: 0)
         if let violation { throw Fault([violation]) }
         if limits.packsRecords { return try appendAlone(record, trace) }
-        let result = inbox.withLock { inbox -> Result<PendingRecord, Fault> in
-            if let refusal = self.refusal(inbox, size: size) { return .failure(refusal) }
-            let pending = inbox.add(
-                record, size: size, batchSizeMax: batchSizeMax, trace: trace)
-            announce(&inbox)
-            return .success(pending)
+        let (pending, mustAnnounce) = try inbox.withLock {
+            inbox throws(Fault) -> (PendingRecord, Bool) in
+            if let refusal = self.refusal(inbox, size: size) { throw refusal }
+            let pending = inbox.add(record, size: size, batchSizeMax: batchSizeMax, trace: trace)
+            return (pending, inbox.beginAnnouncement())
         }
-        return try result.get()
+        if mustAnnounce { announce() }
+        return pending
     }
 
     /// Queues a record in a batch of its own, compressed on the calling thread.
@@ -405,12 +417,20 @@ public final class Partition: Sendable {
         for bytes: Int, _ callback: @escaping @Sendable () -> Void
     ) -> Bool {
         inbox.withLock { inbox -> Bool in
-            guard inbox.refusal == nil, inbox.byteCount > 0,
-                inbox.byteCount + bytes > disk.queues.bytesMax
-            else { return false }
+            guard lacksRoom(inbox, for: bytes) else { return false }
             inbox.roomWaiters.append(callback)
             return true
         }
+    }
+
+    /// Whether ``onRoom(for:_:)`` would wait; a caller need not make its callback otherwise.
+    package func lacksRoom(for bytes: Int) -> Bool { inbox.withLock { lacksRoom($0, for: bytes) } }
+
+    private func lacksRoom(_ inbox: borrowing Inbox, for bytes: Int) -> Bool {
+        guard inbox.byteCount > 0, inbox.byteCount + bytes > disk.queues.bytesMax else {
+            return false
+        }
+        return inbox.refusal == nil
     }
 
     private func refusal(_ inbox: borrowing Inbox, size: Int) -> Fault? {
@@ -425,11 +445,8 @@ public final class Partition: Sendable {
         return nil
     }
 
-    private func announce(_ inbox: inout Inbox, wakes: Bool = true) {
-        guard !inbox.isAnnounced else { return }
-        inbox.isAnnounced = true
-        shard.queue.push(.ready(self), canWait: !wakes)
-    }
+    /// Tells the log thread of queued batches, outside of the inbox's lock, which it takes first.
+    func announce() { shard.queue.push(.ready([self])) }
 
     // MARK: Queries
 
@@ -498,12 +515,10 @@ public final class Partition: Sendable {
 
     /// The last published state of the log.
     package func snapshot() throws(Fault) -> LogSnapshot {
-        let result = published.withLock { published -> Result<LogSnapshot, Fault> in
-            if let snapshot = published.snapshot { return .success(snapshot) }
-            return .failure(
-                published.refusal ?? Fault(.internalError, "\(name) has no readable snapshot"))
+        try published.withLock { published throws(Fault) -> LogSnapshot in
+            if let snapshot = published.snapshot { return snapshot }
+            throw published.refusal ?? Fault(.internalError, "\(name) has no readable snapshot")
         }
-        return try result.get()
     }
 }
 
@@ -589,7 +604,7 @@ extension Partition {
     func end(because fault: Fault) {
         setLeading(inTerm: nil)
         withdraw(fault, state: .failed)
-        for entry in inbox.withLock({ $0.takeAll() }) { entry.pending.complete(.failure(fault)) }
+        for entry in inbox.withLock({ $0.takeAll() }) { entry.reply.complete(.failure(fault)) }
     }
 
     /// Refuses appends and fails all waiters; reads go on only with `keepingSnapshot`.

@@ -36,7 +36,7 @@ public struct Appended: Sendable, Equatable {
 /// A pending batch, and the callbacks that wait for its outcome.
 ///
 /// Completed once: by the log thread, or by the caller's if it is refused at once.
-final class PendingBatch: Sendable {
+final class PendingBatch: AppendReceiver {
     typealias Outcome = Result<Appended, Fault>
     typealias Completion = @Sendable (Outcome) -> Void
 
@@ -75,6 +75,8 @@ final class PendingBatch: Sendable {
         first?(outcome)
         for completion in others { completion(outcome) }
     }
+
+    func complete(_ place: Int, with outcome: Outcome) { complete(outcome) }
 
     /// Calls back with the outcome, at once if it is known.
     func onCompletion(_ completion: @escaping Completion) {

@@ -24,7 +24,7 @@ extension Partition {
                 term: published.term,
                 isLeading: published.leadingTerm != nil,
                 isFollowingClosely: published.isFollowingClosely,
-                isWithdrawn: published.refusal != nil, version: published.subscribers.version)
+                isWithdrawn: published.isWithdrawn, version: published.subscribers.version)
         }
     }
 

@@ -54,7 +54,7 @@ extension LogThread {
             log.publish(wakingLater: &readers)
             log.answerDeletions()
             observeFailure(of: log)
-            if log.isHeldBack { shard.submit(.ready(log.partition)) }
+            if log.isHeldBack { log.partition.announce() }
         case .answered(let replica, let count, let areCommitted):
             replica.partitionReplica?.answer(count, areCommitted: areCommitted && !disk.isRetired)
         case .event(let replica, let event):

@@ -19,8 +19,8 @@ internal import Threading
 struct LogThread {
     /// A command for the thread.
     enum Command: Sendable {
-        /// Batches are queued in a partition's inbox.
-        case ready(Partition)
+        /// Batches are queued in the inboxes of partitions.
+        case ready([Partition])
         /// A coordinator has replied to a partition's question.
         indirect case admitted(Partition, TransactionCall, TransactionReply)
         case describeProducers(
@@ -135,7 +135,9 @@ struct LogThread {
 
     private mutating func carryOut(_ command: Command) {
         switch command {
-        case .ready(let partition): return append(partition)
+        case .ready(let partitions):
+            for partition in partitions { append(partition) }
+            return
         case .admitted(let partition, let call, let reply):
             log(of: partition)?.note(reply, to: call)
             append(partition)

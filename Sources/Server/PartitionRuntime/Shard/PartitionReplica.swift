@@ -23,7 +23,11 @@ final class PartitionReplica: ShardReplica {
     /// Batches that the node was given and has not answered, in order.
     private var unanswered: Deque<Unanswered> = []
     /// Batches that wait for the coordinators of their transactions; they still count in the inbox.
-    private var admissions = ReplicaAdmissions<Inbox.Entry>()
+    ///
+    /// `nil` until the first batch of a transaction, since calls of a generic type are slow.
+    private var admissions: ReplicaAdmissions<Inbox.Entry>?
+    /// An empty array for the inbox.
+    private var spare: [Inbox.Entry] = []
     /// Measures how long the batches take.
     var watch = AppendWatch()
     /// Deletions of records that are not committed yet.
@@ -41,9 +45,12 @@ final class PartitionReplica: ShardReplica {
     /// The latest timestamp in the last appended batches.
     private(set) var latestTime = Timestamp.none
 
+    /// The most batches for which an idle partition keeps memory.
+    private static let spareCountMax = 4
+
     /// A batch that waits for its outcome.
     private struct Unanswered {
-        var pending: PendingBatch
+        var reply: AppendReply
         var appended: Appended
         var byteCount: Int
         var start: AppendWatch.Start
@@ -70,23 +77,29 @@ final class PartitionReplica: ShardReplica {
     func appendWaiting(
         to node: ReplicaNode, beforeRefusing: (LogError) -> Void = { _ in }
     ) -> (bytes: Int, failure: LogError?) {
-        let queued = partition.inbox.withLock { inbox -> [Inbox.Entry] in
+        let hasGrants = admissions?.hasGrants == true
+        var entries = partition.inbox.withLock { inbox -> [Inbox.Entry] in
             // A replica that has failed will not lead: it refuses what waits for that.
             isHeldBack =
-                (inbox.hasBatches || admissions.hasGrants) && failure == nil
+                (inbox.hasBatches || hasGrants) && failure == nil
                 && !node.takesBatches(of: inbox.byteCountWhenTaken, for: replica)
-            return isHeldBack ? [] : inbox.takeAll()
+            guard !isHeldBack else { return [] }
+            defer { spare = [] }
+            return inbox.takeAll(reusing: spare)
         }
         defer { askCoordinators() }
-        let entries =
-            admissions.hasGrants && !isHeldBack
-            ? admissions.takeGranted(at: replica) + queued : queued
-        return entries.isEmpty ? (0, nil) : append(entries, to: node, beforeRefusing)
+        if hasGrants, !isHeldBack {
+            entries = (admissions?.takeGranted(at: replica) ?? []) + entries
+        }
+        guard !entries.isEmpty else { return (0, nil) }
+        let outcome = append(entries, to: node, beforeRefusing)
+        entries.removeAll(keepingCapacity: entries.capacity <= Self.spareCountMax)
+        spare = entries
+        return outcome
     }
 
     private func askCoordinators() {
-        let questions = admissions.takeQuestions()
-        guard !questions.isEmpty else { return }
+        guard let questions = admissions?.takeQuestions(), !questions.isEmpty else { return }
         partition.shard.hooks.callCoordinators(questions) { [partition] call, reply in
             partition.shard.submit(.admitted(partition, call, reply))
         }
@@ -94,17 +107,19 @@ final class PartitionReplica: ShardReplica {
 
     /// Takes a coordinator's reply to a question about waiting batches.
     func note(_ reply: TransactionReply, to call: TransactionCall) {
-        refuse(admissions.note(reply, to: call), Fault(reply.error ?? .unavailable, of: call.id))
+        refuse(
+            admissions?.note(reply, to: call) ?? [], Fault(reply.error ?? .unavailable, of: call.id)
+        )
     }
 
     /// Fails the batches that wait for the coordinators of their transactions.
-    func refuseUnadmitted(_ fault: Fault) { refuse(admissions.takeStale(at: nil), fault) }
+    func refuseUnadmitted(_ fault: Fault) { refuse(admissions?.takeStale(at: nil) ?? [], fault) }
 
     /// Fails batches that were taken from the inbox.
     private func refuse(_ entries: [Inbox.Entry], _ fault: @autoclosure () -> Fault) {
         guard !entries.isEmpty else { return }
         let fault = fault()
-        for entry in entries { entry.pending.complete(.failure(fault)) }
+        for entry in entries { entry.reply.complete(.failure(fault)) }
         release(entries.reduce(0) { $0 + $1.buffer.count })
     }
 
@@ -130,16 +145,28 @@ final class PartitionReplica: ShardReplica {
         var failure: LogError?
         var parkedBytes = 0
         do throws(ProposalRefusal) {
-            let result = try admissions.append(entries, bytes: bytes, to: replica, of: node)
+            let result = try write(entries, bytes: bytes, to: node)
             failure = result.failure
             if let failure { beforeRefusing(failure) }
             parkedBytes = settle(entries, result, taken: taken, now: node.now.wall)
         } catch {
             let fault = fault(for: error)
-            for entry in entries { entry.pending.complete(.failure(fault)) }
+            for entry in entries { entry.reply.complete(.failure(fault)) }
         }
         release(bytes - parkedBytes)
         return (bytes, failure)
+    }
+
+    private func write(
+        _ entries: [Inbox.Entry], bytes: Int, to node: ReplicaNode
+    ) throws(ProposalRefusal) -> Log.AppendResult {
+        if admissions == nil, entries.contains(where: { $0.part != nil }) {
+            admissions = ReplicaAdmissions()
+        }
+        if let result = try admissions?.append(entries, bytes: bytes, to: replica, of: node) {
+            return result
+        }
+        return try node.append(entries.map { $0.buffer }, bytes: bytes, to: replica)
     }
 
     /// Whether a batch was meant for an earlier term.
@@ -155,7 +182,8 @@ final class PartitionReplica: ShardReplica {
 
     /// Fails the batches that stay in the inbox, as on a full disk.
     func refuseWaiting(_ fault: Fault) {
-        refuse(admissions.takeStale(at: nil) + partition.inbox.withLock { $0.takeAll() }, fault)
+        refuseUnadmitted(fault)
+        refuse(partition.inbox.withLock { $0.takeAll() }, fault)
         isHeldBack = false
     }
 
@@ -169,7 +197,7 @@ final class PartitionReplica: ShardReplica {
         var parkedBytes = 0
         for (number, entry) in entries.enumerated() {
             guard number < result.outcomes.count else {
-                entry.pending.complete(.failure(fault(for: result.failure ?? .closed)))
+                entry.reply.complete(.failure(fault(for: result.failure ?? .closed)))
                 continue
             }
             switch result.outcomes[number] {
@@ -183,25 +211,25 @@ final class PartitionReplica: ShardReplica {
                 watch.noteWritten()
                 unanswered.append(
                     Unanswered(
-                        pending: entry.pending, appended: appended, byteCount: entry.buffer.count,
+                        reply: entry.reply, appended: appended, byteCount: entry.buffer.count,
                         start: .init(arrived: entry.arrived, taken: taken, written: written),
                         traces: entry.traces))
             case .refused(let error):
-                if admissions.park(entry, after: error, at: replica) {
+                if admissions?.park(entry, after: error, at: replica) == true {
                     parkedBytes += entry.buffer.count
                     continue
                 }
                 let fault = Fault(error, of: partition.name)
                 guard fault.code == .outOfOrderSequence else {
-                    entry.pending.complete(.failure(fault))
+                    entry.reply.complete(.failure(fault))
                     continue
                 }
                 // The gap may be a batch that a newer leader has stored.
-                partition.confirmLeadership { [pending = entry.pending] result in
+                partition.confirmLeadership { [reply = entry.reply] result in
                     if case .failure(let doubt) = result {
-                        return pending.complete(.failure(doubt))
+                        return reply.complete(.failure(doubt))
                     }
-                    pending.complete(.failure(fault))
+                    reply.complete(.failure(fault))
                 }
             }
         }
@@ -217,7 +245,7 @@ final class PartitionReplica: ShardReplica {
                 preconditionFailure("an outcome for each append, once")
             }
             if !areCommitted { _ = watch.answerNext() }
-            batch.pending.complete(fault.map { .failure($0) } ?? .success(batch.appended))
+            batch.reply.complete(fault.map { .failure($0) } ?? .success(batch.appended))
         }
     }
 
@@ -225,31 +253,33 @@ final class PartitionReplica: ShardReplica {
     private func measure(_ count: Int) {
         let now = Moment.now
         var counts = PartitionTraffic.Counts()
-        var areTraced = false
-        let times = unanswered.prefix(count).map { batch in
-            if !batch.traces.isEmpty { areTraced = true }
+        var traced: [(batch: Unanswered, times: AppendWatch.Times)] = []
+        let isAlone = replica.isAlone
+        for place in 0..<count {
+            let batch = unanswered[place]
             if !batch.appended.isDuplicate {
                 counts.recordsIn += batch.appended.recordCount
                 counts.bytesIn += batch.byteCount
                 counts.batchesIn += 1
                 counts.nanosecondsIn += Int(now - batch.start.arrived)
             }
-            return AppendWatch.Times(
+            let times = AppendWatch.Times(
                 start: batch.start, synced: watch.answerNext(), committed: now)
+            partition.disk.meters.add(times, isAlone: isAlone)
+            if !batch.traces.isEmpty { traced.append((batch, times)) }
         }
         partition.traffic.addAppended(counts)
-        partition.disk.meters.add(times, isAlone: replica.isAlone)
-        if areTraced { trace(times) }
+        if !traced.isEmpty { trace(traced) }
     }
 
-    /// Adds the spans of the first batches without an outcome to their traces.
-    private func trace(_ times: [AppendWatch.Times]) {
+    /// Adds the spans of committed batches to their traces.
+    private func trace(_ traced: [(batch: Unanswered, times: AppendWatch.Times)]) {
         let raft = replica.raft
         let followers = raft.followers.filter { $0.match >= raft.commit }
         var spans = AppendSpans(
             topic: partition.topic, partition: partition.number,
             followers: followers.compactMap { UInt32(exactly: $0.id.node) })
-        for (batch, times) in zip(unanswered, times) {
+        for (batch, times) in traced {
             for trace in batch.traces { spans.add(batch.appended, times, for: trace) }
         }
         partition.disk.traces.add(spans.records)
@@ -304,7 +334,7 @@ final class PartitionReplica: ShardReplica {
     /// Publishes like ``publish()``, but leaves it to the caller to wake the readers of many partitions.
     func publish(wakingLater readers: inout [ChangeQueue.Callback]) {
         arrivals.look(at: replica, of: partition)
-        refuse(admissions.takeStale(at: replica), notLeader)
+        refuse(admissions?.takeStale(at: replica) ?? [], notLeader)
         let next = publisher.next(of: replica, after: partition.highWatermark)
         let state: PartitionState =
             next.failure != nil ? .failed : log.isReadOnly ? .readOnly : .online
@@ -360,7 +390,7 @@ final class PartitionReplica: ShardReplica {
         refuseUnadmitted(fault)
         while let batch = unanswered.popFirst() {
             _ = watch.answerNext()
-            batch.pending.complete(.failure(fault))
+            batch.reply.complete(.failure(fault))
         }
         failDeletions(fault)
         for callback in confirmations.endAll() { callback(.failure(fault)) }
