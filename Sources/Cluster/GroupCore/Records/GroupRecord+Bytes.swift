@@ -45,9 +45,17 @@ extension GroupRecord {
     private static let version: UInt8 = 1
     private static let consumerGroupVersion: UInt8 = 2
 
+    /// The version, with room for most keys and offsets behind it.
+    private static func begin() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(88)
+        bytes.append(version)
+        return bytes
+    }
+
     /// The key's bytes.
     public var key: [UInt8] {
-        var bytes: [UInt8] = [Self.version]
+        var bytes = Self.begin()
         switch self {
         case .consumerMember(let group, let id, _):
             bytes.append(5)
@@ -240,7 +248,7 @@ extension GroupRecord {
     }
 
     private static func encode(_ committed: CommittedOffset) -> [UInt8] {
-        var bytes: [UInt8] = [version]
+        var bytes = begin()
         bytes.appendBigEndian(committed.topicID)
         bytes.appendBigEndian(committed.offset.rawValue)
         bytes.appendBigEndian(committed.leaderEpoch)

@@ -10,18 +10,24 @@ internal import Records
 
 /// OffsetCommit: stores a group's offsets durably.
 extension RequestHandlers {
+    /// Calls back once, on any thread.
     func offsetCommit(
-        _ request: OffsetCommitRequest, _ context: RequestContext
-    ) async -> OffsetCommitResponse {
+        _ request: OffsetCommitRequest, _ context: RequestContext,
+        then respond: @escaping @Sendable (OffsetCommitResponse) -> Void
+    ) {
         var entries: [OffsetCommit.Entry] = []
         // The row in the response for each entry's error.
         var places: [(topic: Int, partition: Int)] = []
+        let count = request.topics.reduce(0) { $0 + $1.partitions.count }
+        entries.reserveCapacity(count)
+        places.reserveCapacity(count)
         var response = OffsetCommitResponse()
         let groups = context.groups(for: .read, on: request.groupId)
         for (number, topic) in request.topics.enumerated() {
             let (found, error) = find(topic.name, in: context.scope)
             var row = OffsetCommitResponse.OffsetCommitResponseTopic()
             row.name = topic.name
+            row.partitions.reserveCapacity(topic.partitions.count)
             for partition in topic.partitions {
                 var cell = OffsetCommitResponse.OffsetCommitResponsePartition()
                 cell.partitionIndex = partition.partitionIndex
@@ -38,18 +44,20 @@ extension RequestHandlers {
             }
             response.topics.append(row)
         }
-        guard let groups, !entries.isEmpty else { return response }
+        guard let groups, !entries.isEmpty else { return respond(response) }
         let keepsFor = (2...4) ~= context.apiVersion ? request.retentionTimeMs : -1
-        let answer = await groups.offsetCommit(
-            OffsetCommit(
-                groupID: request.groupId, generation: request.generationIdOrMemberEpoch,
-                memberID: request.memberId, instanceID: request.groupInstanceId,
-                retention: keepsFor >= 0 ? keepsFor : nil, entries: entries))
-        for (place, error) in zip(places, answer.errors) {
-            response.topics[place.topic].partitions[place.partition].errorCode =
-                KafkaErrorCode(error)
+        let commit = OffsetCommit(
+            groupID: request.groupId, generation: request.generationIdOrMemberEpoch,
+            memberID: request.memberId, instanceID: request.groupInstanceId,
+            retention: keepsFor >= 0 ? keepsFor : nil, entries: entries)
+        groups.offsetCommit(commit) { [response, places] answer in
+            var response = response
+            for (place, error) in zip(places, answer.errors) {
+                response.topics[place.topic].partitions[place.partition].errorCode =
+                    KafkaErrorCode(error)
+            }
+            respond(response)
         }
-        return response
     }
 
     private func entry(

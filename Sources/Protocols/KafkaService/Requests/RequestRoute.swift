@@ -48,7 +48,7 @@ struct RequestRoute: Sendable {
         case .joinGroup:
             task(bytesMax: groupBytesMax, { $0.joinGroup }, onStart: { $0.joining = $1 })
         case .syncGroup: task(bytesMax: groupBytesMax) { $0.syncGroup }
-        case .offsetCommit: task(bytesMax: 8 << 20) { $0.offsetCommit }
+        case .offsetCommit: offsetCommit
         case .heartbeat: task { $0.heartbeat }
         case .consumerGroupHeartbeat: task(bytesMax: 1 << 20) { $0.consumerGroupHeartbeat }
         case .consumerGroupDescribe: task(bytesMax: 1 << 20) { $0.consumerGroupDescribe }
@@ -89,7 +89,7 @@ struct RequestRoute: Sendable {
         }
     }
 
-    // The two frequent requests have closures that capture nothing, so they allocate nothing.
+    // The frequent requests have closures that capture nothing, so they allocate nothing.
 
     private static var produce: Self {
         Self(bytesMax: .max) {
@@ -104,6 +104,17 @@ struct RequestRoute: Sendable {
             connection, reader, _, _, context, answer throws(KafkaDecodingError) in
             let request = try FetchRequest(from: &reader, version: context.apiVersion)
             connection.fetch(request, context, answer: answer)
+        }
+    }
+
+    private static var offsetCommit: Self {
+        Self(bytesMax: 8 << 20) {
+            connection, reader, _, _, context, answer throws(KafkaDecodingError) in
+            let version = context.apiVersion
+            let request = try OffsetCommitRequest(from: &reader, version: version)
+            connection.handlers.offsetCommit(request, context) {
+                answer.send($0, .offsetCommit, version)
+            }
         }
     }
 

@@ -47,6 +47,21 @@ extension GroupCoordinator {
         return answer
     }
 
+    /// Commits offsets; calls back on any thread once they are durable.
+    package func offsetCommit(
+        _ request: OffsetCommit, then complete: @escaping @Sendable (OffsetCommit.Answer) -> Void
+    ) {
+        let respond: @Sendable (GroupResponse) -> Void = { [self] response in
+            guard case .offsetCommit(let answer) = response else { mismatch() }
+            complete(answer)
+        }
+        let commit = GroupRequest.offsetCommit(request)
+        guard let coordinator = coordinator(of: request.groupID) else {
+            return respond(commit.refused(layout.absence))
+        }
+        coordinator.perform(commit, then: respond)
+    }
+
     /// Returns committed offsets; none that another coordinator has replaced meanwhile.
     public func offsetFetch(_ request: OffsetFetch) async -> OffsetFetch.Answer {
         let isConfirmed = await confirmCoordinator(of: request.groupID)

@@ -230,6 +230,22 @@ final class PartitionCoordinator: Sendable {
         return response ?? request.refused(.coordinatorNotAvailable)
     }
 
+    /// Sends a request about a group, and calls back once.
+    func perform(
+        _ request: GroupRequest, then respond: @escaping @Sendable (GroupResponse) -> Void
+    ) {
+        switch admit(evenWhileLoading: false) {
+        case .failure(let error): respond(request.refused(error))
+        case .success(let id):
+            submit(.group(request), as: id) { response in
+                guard case .group(let own)? = response else {
+                    return respond(request.refused(.coordinatorNotAvailable))
+                }
+                respond(own)
+            }
+        }
+    }
+
     /// Sends a request about a transaction, and calls back once.
     func perform(
         _ request: TransactionRequest, then reply: @escaping @Sendable (TransactionReply) -> Void

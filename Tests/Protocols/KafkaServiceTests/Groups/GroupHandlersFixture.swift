@@ -110,7 +110,12 @@ struct GroupHandlersFixture {
         }
         request.topics = [row]
         let response: OffsetCommitResponse = try await base.call(request, version: version) {
-            $0.offsetCommit
+            handlers in
+            { request, context in
+                await withCheckedContinuation { continuation in
+                    handlers.offsetCommit(request, context) { continuation.resume(returning: $0) }
+                }
+            }
         }
         #expect(response.topics.map(\.name) == [topic])
         #expect(response.topics[0].partitions.map(\.partitionIndex) == offsets.keys.sorted())
