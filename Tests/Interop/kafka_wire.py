@@ -129,6 +129,15 @@ def produce(topic, records, acks=-1, version=9, partition=0, timeout=5000, trans
             topics.PartitionProduceData(index=partition, records=records)])])
 
 
+def produce_to(topic, batches):
+    """A request of one batch for each of the first partitions."""
+    request = produce(topic, None, timeout=SECONDS * 1000)
+    request.topic_data[0].partition_data = [
+        produce(topic, records, partition=number).topic_data[0].partition_data[0]
+        for number, records in enumerate(batches)]
+    return request
+
+
 def produced(response):
     """The one partition of an answer to a produce request."""
     return response.responses[0].partition_responses[0]
@@ -145,6 +154,14 @@ def fetch(topic, offset=0, version=11, wait=0, least=1, most=50 << 20, partition
         version=version, cluster_id=None, replica_id=-1, max_wait_ms=wait, min_bytes=least,
         max_bytes=most, isolation_level=isolation, session_id=session, session_epoch=session_epoch,
         topics=[topics(partitions=[place], **named)], forgotten_topics_data=[], rack_id="")
+
+
+def fetch_from(topic, partitions):
+    """A request for the first records of several partitions."""
+    request = fetch(topic)
+    request.topics[0].partitions = [
+        fetch(topic, partition=number).topics[0].partitions[0] for number in partitions]
+    return request
 
 
 def fetched(response):

@@ -157,9 +157,14 @@ public struct KafkaReader {
         }
         let range = try take(count)
         if count > Self.inlineStringMax { try charge(0, stride: 0) }
-        let text = unsafe String(
-            validating: UnsafeRawBufferPointer(rebasing: bytes[range]), as: UTF8.self)
-        guard let text else { throw failure(.badText) }
+        let content = unsafe UnsafeRawBufferPointer(rebasing: bytes[range])
+        // Nearly all names are ASCII, and the validating initializer is generic and slow.
+        if unsafe content.allSatisfy({ $0 < 0x80 }) {
+            return unsafe String(decoding: content, as: UTF8.self)
+        }
+        guard let text = unsafe String(validating: content, as: UTF8.self) else {
+            throw failure(.badText)
+        }
         return text
     }
 

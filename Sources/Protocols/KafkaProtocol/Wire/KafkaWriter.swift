@@ -18,6 +18,9 @@ public struct KafkaWriter: Sendable {
     /// Creates an empty writer.
     public init() {}
 
+    /// Creates an empty writer with memory for some bytes.
+    package init(capacity: Int) { bytes.reserveCapacity(capacity) }
+
     // MARK: Numbers
 
     public mutating func write(_ value: Int8) { bytes.append(UInt8(bitPattern: value)) }

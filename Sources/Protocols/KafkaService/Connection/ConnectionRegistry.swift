@@ -35,10 +35,15 @@ final class ConnectionRegistry {
     var sendsClientsAway: Bool { secondsCutOff >= Self.cutOffMax }
 
     /// Starts the clock.
-    func begin(on loop: any EventLoop, logger: Logger) {
+    ///
+    /// - Parameter alsoTick: Called once a second.
+    func begin(
+        on loop: any EventLoop, logger: Logger, alsoTick: @escaping @Sendable () -> Void = {}
+    ) {
         let me = NIOLoopBound(self, eventLoop: loop)
         timer = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             me.value.tick(logger)
+            alsoTick()
         }
     }
 

@@ -18,8 +18,8 @@ internal import Records
 ///  wait
 /// ```
 ///
-/// The event loop itself reads records near the end of the log, which are in the page cache; a
-/// reader thread reads the rest in one go. A waiting fetch holds no records, only the request. Each look
+/// The event loop itself reads a few records that are in the page cache; a reader thread reads the
+/// rest in one go. A waiting fetch holds no records, only the request. Each look
 /// visits only the rows that its ``FetchSession`` has due.
 ///
 /// Owned by the connection's event loop.
@@ -29,6 +29,8 @@ final class FetchCall {
     /// It is below the timeouts of clients. The next fetch gets the place in the queue back, so only
     /// clients that have stopped reading leave it.
     private static let memoryWaitMax = TimeAmount.seconds(5)
+    /// The bytes after which the event loop leaves the reads to a thread, since its other clients wait.
+    private static let loopBytesMax = 512 << 10
 
     let answer: Answer
     let version: Int16
@@ -98,7 +100,7 @@ final class FetchCall {
         checkAccess()
         session.collectChanges()
         let room = min(bytesMax, connection.pace.size(in: connection.responses))
-        let source = memory.claiming(SocketMemory.source)
+        let source = memory.claiming(SocketMemory.source(reusing: connection.handlers.readBuffers))
         var left = room
         var slow: [Int] = []
         for place in session.due where examine(&session.rows[place], at: place) {
@@ -106,7 +108,9 @@ final class FetchCall {
                 session.rows[place].isPassedOver = true
                 continue
             }
-            guard slow.isEmpty, let found = readCached(place, left: left, into: source) else {
+            guard slow.isEmpty, room - left < Self.loopBytesMax,
+                let found = readCached(place, left: left, into: source)
+            else {
                 slow.append(place)
                 continue
             }
@@ -146,8 +150,10 @@ final class FetchCall {
     private func readOnThread(_ places: [Int], in memory: Reservation, left: Int, isFirst: Bool) {
         let asked = places.map { session.rows[$0] }
         let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
+        let source = memory.claiming(
+            SocketMemory.source(reusing: self.connection.handlers.readBuffers))
         let isQueued = asked.first?.partition?.onReaderThread {
-            let read = Self.read(asked, in: memory, left: left, isFirst: isFirst)
+            let read = Self.read(asked, into: source, of: memory, left: left, isFirst: isFirst)
             loop.execute { connection.value.fetches[id]?.take(read, at: places) }
         }
         guard isQueued == true else {
@@ -156,7 +162,10 @@ final class FetchCall {
         }
     }
 
-    private static func read(_ rows: [FetchRow], in memory: Reservation, left: Int, isFirst: Bool)
+    private static func read(
+        _ rows: [FetchRow], into source: @escaping BatchMemory.Source, of memory: Reservation,
+        left: Int, isFirst: Bool
+    )
         -> [FetchRow]
     {
         var rows = rows
@@ -172,8 +181,7 @@ final class FetchCall {
             do throws(Fault) {
                 let found = try partition.readStored(
                     from: Offset(item.offset), bytesMax: min(item.bytesMax, left),
-                    isolation: rows[number].isolation, mayBlock: true,
-                    into: memory.claiming(SocketMemory.source))
+                    isolation: rows[number].isolation, mayBlock: true, into: source)
                 guard let found else { continue }
                 rows[number].take(found, in: memory, left: &left, isFirst: isFirst)
                 isFirst = isFirst && found.isEmpty

@@ -57,12 +57,13 @@ public final class KafkaListener: Sendable {
         let budget = sibling?.budget ?? MemoryBudget(limit: settings.serverBytesMax)
         let memory = broker.memory
         memory.kafkaRequests = budget
+        let readBuffers = handlers.current.withLock { $0.readBuffers }
         var loops: [Loop] = []
         for loop in group.makeIterator() {
             loops.append(
                 try await loop.submit {
                     let registry = ConnectionRegistry { broker.reachesCluster }
-                    registry.begin(on: loop, logger: logger)
+                    registry.begin(on: loop, logger: logger) { readBuffers.trim() }
                     return Loop(loop: loop, registry: NIOLoopBound(registry, eventLoop: loop))
                 }.get())
         }

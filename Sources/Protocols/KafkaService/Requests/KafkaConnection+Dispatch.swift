@@ -22,7 +22,7 @@ extension KafkaConnection {
         }
         frame.withUnsafeReadableBytes { bytes in
             var reader = KafkaReader(bytes)
-            var what = "a request"
+            var known: (key: ApiKey, version: Int16)?
             do throws(KafkaDecodingError) {
                 let start = try RequestStart(from: &reader)
                 let answer = Answer(
@@ -43,7 +43,7 @@ extension KafkaConnection {
                             + "\(route.bytesMax)")
                 }
                 note(id, key: key)
-                what = "\(key.name) version \(start.apiVersion)"
+                known = (key, start.apiVersion)
                 let header = try RequestRest(
                     from: &reader, headerVersion: key.requestHeaderVersion(for: start.apiVersion))
                 clientID = header.clientID
@@ -53,6 +53,7 @@ extension KafkaConnection {
                     advertised: advertised, isPrivate: isPrivate, connection: identity)
                 try route.serve(self, &reader, bytes, key, context, answer)
             } catch {
+                let what = known.map { "\($0.key.name) version \($0.version)" } ?? "a request"
                 close(because: "\(what) cannot be read: \(error)")
             }
         }

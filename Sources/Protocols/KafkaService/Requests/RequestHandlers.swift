@@ -10,8 +10,8 @@ internal import TransactionCore
 
 /// The handlers of requests: one asynchronous function per kind, in a file of its name.
 ///
-/// Produce and fetch are too frequent for this, and use callbacks: ``ProduceCall`` and
-/// ``FetchCall``.
+/// Produce, fetch and offset commits are too frequent for this, and use callbacks: see ``ProduceCall``
+/// and ``FetchCall``.
 ///
 /// Handlers never throw: each requested row is answered, with an error code if it failed.
 ///
@@ -26,6 +26,7 @@ public struct RequestHandlers: Sendable {
     private let credentials: any CredentialStore
     let passwords = PasswordCheck()
     let requests: RequestWatch
+    let readBuffers: ReadBufferPool
     /// The times that answers to producers take.
     let produceAnswers: DurationMeter
 
@@ -42,6 +43,7 @@ public struct RequestHandlers: Sendable {
         self.credentials = credentials ?? broker
         refusals = RefusalLog(logger)
         requests = broker.requests
+        readBuffers = ReadBufferPool(in: broker.memory.responses)
         produceAnswers = broker.meters.stages.answer
     }
 

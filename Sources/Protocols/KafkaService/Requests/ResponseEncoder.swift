@@ -8,7 +8,7 @@ internal import NIOCore
 enum ResponseEncoder {
     /// Larger batches are sent from the memory that they were read into; smaller ones are copied,
     /// which costs less than another element of a vectored write.
-    private static let sliceSizeMin = 8 << 10
+    static let sliceSizeMin = 8 << 10
 
     /// Encodes a response: its length, the header and the message.
     ///
@@ -17,7 +17,7 @@ enum ResponseEncoder {
         _ response: some KafkaMessage, _ key: ApiKey, _ version: Int16, _ correlationID: Int32,
         filling batches: [FetchedBatches] = []
     ) -> AnswerBytes {
-        var writer = KafkaWriter()
+        var writer = KafkaWriter(capacity: 512)
         writer.write(correlationID)
         if key.responseHeaderVersion(for: version) >= 1 { writer.writeEmptyTags() }
         response.encode(into: &writer, version: version)
