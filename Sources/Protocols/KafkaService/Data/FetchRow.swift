@@ -100,6 +100,9 @@ struct FetchRow: Sendable {
             return
         }
         batches = found
+        // The read may have seen a later state of the log than the visit.
+        highWatermark = max(highWatermark, found.uncommittedEnd.rawValue)
+        if isolation == .committed { lastStable = max(lastStable, found.highWatermark.rawValue) }
         left -= min(left, found.byteCount)
     }
 }
