@@ -284,8 +284,10 @@ extension Log {
             next = try ActiveSegment.create(
                 header, head: headFrame(salt: header.salt), in: directory, on: fileSystem)
         } catch {
-            // Recovery removes whatever was created so far.
-            if error.reason == .noSpace { throw .diskFull(error) }
+            // Appends go on in the active segment only if no store says that it has ended.
+            let path = directory + "/" + SegmentName.store(nextOffset)
+            let status = Result { () throws(FileError) in try fileSystem.status(of: path) }
+            if error.reason == .noSpace, case .success(nil) = status { throw .diskFull(error) }
             state = .failed(error)
             throw .failed(error)
         }

@@ -31,9 +31,14 @@ struct ActiveSegment {
         do throws(FileError) {
             try store.write(header.encoded + head, at: 0)
         } catch {
-            // Remove the incomplete store, since it would block the next attempt. If the removal
-            // fails too, recovery recognizes the store as unfinished.
-            do throws(FileError) { try fileSystem.remove(path) } catch _ {}
+            // Remove the incomplete store, since it would block the next attempt. A power failure may
+            // undo that, so empty it first: its header says where the previous store ends, which may
+            // grow meanwhile. After a failure here the store stays, and recovery decides on it.
+            do throws(FileError) {
+                try store.truncate(to: 0)
+                try store.sync()
+                try fileSystem.remove(path)
+            } catch _ {}
             throw error
         }
         return ActiveSegment(
