@@ -238,10 +238,17 @@ def test_all_can_be_reached_and_the_way_to_them_is_known(pair, agents):
     agent = agents("agent")
     members.run("join", agent.address)
     eventually(lambda: agent.status("second") == "alive", SECONDS, "the agent to see all")
-    rows = json.loads(members.run("reachability", "-o", "json").stdout)
+
+    # The local profile gossips a query only twice, so it may miss one of three members.
+    def reached():
+        result = members.run("reachability", "-o", "json", status=None)
+        assert result.returncode in (0, 5), result.stderr
+        return result.returncode == 0 and json.loads(result.stdout)
+    rows = eventually(reached, SECONDS, "all to acknowledge")
     assert {row["member"] for row in rows} == {"first", "second", "agent"}
     assert all(row["reachable"] and row["after_ms"] >= 0 for row in rows)
-    assert "contacted all live nodes" in agent.run("reachability").stdout
+    eventually(lambda: "contacted all live nodes" in agent.run("reachability", check=False).stdout,
+               SECONDS, "the agent to reach all")
 
     def estimated():
         result = members.run("rtt", "agent", "-o", "json", status=None)
