@@ -233,22 +233,19 @@ def test_events_and_queries_go_both_ways(binary, servers, agents, observer, tmp_
     assert watching.interrupt() == 0
 
 
-def test_all_can_be_reached_and_the_way_to_them_is_known(pair, agents):
-    first, _, members = pair
-    agent = agents("agent")
+def test_all_can_be_reached_and_the_way_to_them_is_known(binary, servers, agents):
+    # The local profile may lose a query, and the check of reachability is one.
+    first = servers("first", gossip__profile="lan")
+    servers("second", [first.gossip], gossip__profile="lan")
+    members = Members(binary, first)
+    eventually(lambda: members.status("second") == "alive", SECONDS, "the second server")
+    agent = agents("agent", profile="lan")
     members.run("join", agent.address)
     eventually(lambda: agent.status("second") == "alive", SECONDS, "the agent to see all")
-
-    # The local profile gossips a query only twice, so it may miss one of three members.
-    def reached():
-        result = members.run("reachability", "-o", "json", status=None)
-        assert result.returncode in (0, 5), result.stderr
-        return result.returncode == 0 and json.loads(result.stdout)
-    rows = eventually(reached, SECONDS, "all to acknowledge")
+    rows = json.loads(members.run("reachability", "-o", "json").stdout)
     assert {row["member"] for row in rows} == {"first", "second", "agent"}
     assert all(row["reachable"] and row["after_ms"] >= 0 for row in rows)
-    eventually(lambda: "contacted all live nodes" in agent.run("reachability", check=False).stdout,
-               SECONDS, "the agent to reach all")
+    assert "contacted all live nodes" in agent.run("reachability").stdout
 
     def estimated():
         result = members.run("rtt", "agent", "-o", "json", status=None)
