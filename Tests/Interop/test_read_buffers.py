@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Large fetches reuse their buffers, and leave most of their reads to a thread."""
+"""Large fetches get their own records although buffers are reused."""
 
 from kafka_wire import NONE, Wire, batch, fetch_from, produce_to
 from memory import wait_until_released
