@@ -376,6 +376,17 @@ def test_a_keyboard_is_enough(page):
     expect(page.locator("aside")).to_be_hidden()
 
 
+def test_a_list_that_is_redrawn_does_not_cancel_a_navigation(page):
+    page.goto("/#/topics?search=ord")
+    expect(page.locator("tbody tr")).to_have_count(1)
+    # In one task, so that the list is redrawn before the browser reports the new address.
+    page.evaluate("""() => {
+        document.querySelector("tbody a").click();
+        document.querySelector("[type=search]").dispatchEvent(new Event("input"));
+    }""")
+    expect(page.locator("h1")).to_have_text(ORDERS)
+
+
 def test_a_group_shows_how_far_it_is_behind(page):
     page.goto("/#/groups")
     page.get_by_role("link", name=GROUP).click()

@@ -72,6 +72,17 @@ export function mark(node, name, value) {
 /** Encodes a part of a path. */
 export const part = encodeURIComponent;
 
+/** The address of the page that is shown. The browser reports a new one only in a later task. */
+let shown = location.hash;
+addEventListener("hashchange", () => shown = location.hash);
+
+/** Keeps the state of the page in its address, unless the user is already going to another page. */
+export function keepInAddress(hash) {
+  if (location.hash !== shown) return;
+  history.replaceState(null, "", hash);
+  shown = location.hash;
+}
+
 /**
  * Rows of a long list. Only the first ones are made; more follow when the end comes into view, or with the
  * button there. A row stays the same element as long as its key is listed.

@@ -3,7 +3,7 @@
 
 import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
-import { complaint, h, mark, part, say, select } from "./dom.js";
+import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
 import { download } from "./download.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
@@ -225,7 +225,7 @@ class Messages {
     else if (this.from.value === "first") query.set("first", "1");
     else if (this.from.value !== "latest") query.set(this.from.value, this[this.from.value].value);
     this.search.save(query);
-    history.replaceState(null, "", `#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
+    keepInAddress(`#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
   }
 
   async read(direction) {

@@ -4,7 +4,7 @@
 import { follow } from "./api.js";
 import { live } from "./figures.js";
 import { commas, count, number, short } from "./format.js";
-import { h, mark, Part, part, Rows, say, svg } from "./dom.js";
+import { h, keepInAddress, mark, Part, part, Rows, say, svg } from "./dom.js";
 import { isOwn } from "./topics.js";
 
 const WIDTH = 520, HEIGHT = 300;
@@ -215,7 +215,7 @@ export function replication(view, signal, query, state) {
   };
   input.addEventListener("change", () => {
     state.partitions = null;
-    history.replaceState(null, "", `#/servers?topic=${part(input.value)}`);
+    keepInAddress(`#/servers?topic=${part(input.value)}`);
     refresh();
   });
   input.addEventListener("focus", () => input.select());

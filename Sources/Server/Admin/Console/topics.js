@@ -5,7 +5,7 @@ import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
 import { bytes, count, number, short } from "./format.js";
-import { dialog, field, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { dialog, field, h, keepInAddress, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
 import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
@@ -150,7 +150,7 @@ export function topicList(content, signal, query) {
       : `${number(found.length, "topic")}.`;
     content.say(all.length ? amount : "No topics.");
     if (!query) return;
-    history.replaceState(null, "", search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
+    keepInAddress(search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
   }
   search.addEventListener("input", () => {
     rows.limit = rows.step;

@@ -1198,7 +1198,7 @@ export function showFacts(list, values) {
 """#),
         ConsoleFile(
             path: "/console/dom.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""2ccb6995b272984f""#,
+            etag: #""c1cac3b02471d77a""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Makes and changes elements. Strings always become text, never markup.
@@ -1273,6 +1273,17 @@ export function mark(node, name, value) {
 
 /** Encodes a part of a path. */
 export const part = encodeURIComponent;
+
+/** The address of the page that is shown. The browser reports a new one only in a later task. */
+let shown = location.hash;
+addEventListener("hashchange", () => shown = location.hash);
+
+/** Keeps the state of the page in its address, unless the user is already going to another page. */
+export function keepInAddress(hash) {
+  if (location.hash !== shown) return;
+  history.replaceState(null, "", hash);
+  shown = location.hash;
+}
 
 /**
  * Rows of a long list. Only the first ones are made; more follow when the end comes into view, or with the
@@ -2366,14 +2377,14 @@ Cordwood</a>
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""ddc834f0b250844a""#,
+            etag: #""69050d2875b5ab01""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
 
 import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
-import { complaint, h, mark, part, say, select } from "./dom.js";
+import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
 import { download } from "./download.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
@@ -2595,7 +2606,7 @@ class Messages {
     else if (this.from.value === "first") query.set("first", "1");
     else if (this.from.value !== "latest") query.set(this.from.value, this[this.from.value].value);
     this.search.save(query);
-    history.replaceState(null, "", `#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
+    keepInAddress(`#/topics/${part(this.topic)}/messages${query.size ? `?${query}` : ""}`);
   }
 
   async read(direction) {
@@ -3987,7 +3998,7 @@ export class RecordList {
 """#),
         ConsoleFile(
             path: "/console/replication.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""e04810ea9a3a3a41""#,
+            etag: #""d1429958e947125b""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // A picture of how records get from leaders to their followers.
@@ -3995,7 +4006,7 @@ export class RecordList {
 import { follow } from "./api.js";
 import { live } from "./figures.js";
 import { commas, count, number, short } from "./format.js";
-import { h, mark, Part, part, Rows, say, svg } from "./dom.js";
+import { h, keepInAddress, mark, Part, part, Rows, say, svg } from "./dom.js";
 import { isOwn } from "./topics.js";
 
 const WIDTH = 520, HEIGHT = 300;
@@ -4206,7 +4217,7 @@ export function replication(view, signal, query, state) {
   };
   input.addEventListener("change", () => {
     state.partitions = null;
-    history.replaceState(null, "", `#/servers?topic=${part(input.value)}`);
+    keepInAddress(`#/servers?topic=${part(input.value)}`);
     refresh();
   });
   input.addEventListener("focus", () => input.select());
@@ -4972,7 +4983,7 @@ export function topic(view, { signal, name, tab, query }) {
 """#),
         ConsoleFile(
             path: "/console/topics.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""52a682176e1965d6""#,
+            etag: #""45b1afbe69b0a29c""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // All topics: find one, create one.
@@ -4981,7 +4992,7 @@ import { ask, follow } from "./api.js";
 import { Sparkline } from "./charts.js";
 import { live, watch } from "./figures.js";
 import { bytes, count, number, short } from "./format.js";
-import { dialog, field, h, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { dialog, field, h, keepInAddress, mark, Part, part, Rows, say, searchField, select, table } from "./dom.js";
 import { may } from "./session.js";
 
 /** Whether a topic is the servers' own. */
@@ -5126,7 +5137,7 @@ export function topicList(content, signal, query) {
       : `${number(found.length, "topic")}.`;
     content.say(all.length ? amount : "No topics.");
     if (!query) return;
-    history.replaceState(null, "", search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
+    keepInAddress(search.value ? `#/topics?search=${part(search.value)}` : "#/topics");
   }
   search.addEventListener("input", () => {
     rows.limit = rows.step;
