@@ -37,6 +37,8 @@ package final class MajorityRecovery {
     private static let restorationTime: Int64 = 20_000
     /// Milliseconds in which a server connects after its admission.
     private static let connectionTime: Int64 = 10_000
+    /// How often the replicas are listed again, and the milliseconds before each time.
+    private static let (relistingsMax, relistingPause): (Int, Int64) = (50, 100)
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -176,7 +178,39 @@ package final class MajorityRecovery {
                 completion(result.map { Survey(remains: found, findings: $0) })
             }
         }
-        try remains(without: lost, isFinal: isFinal, then: listed)
+        guard isFinal else { return try remains(without: lost, isFinal: false, then: listed) }
+        try stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: listed)
+    }
+
+    /// Lists the replicas until each group that needs a restoration is the same in two lists.
+    ///
+    /// The servers answer one after the other. A group that changes its members meanwhile can seem to
+    /// have no majority, and restoring it would drop what its leader acknowledges.
+    private func stableRemains(
+        without lost: Set<UInt32>, after earlier: Remains, relistings: Int,
+        then completion: @escaping Completion<Remains>
+    ) throws(Fault) {
+        let listed = step(of: completion) { [self] (found: Remains) throws(Fault) in
+            let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy { group in
+                let survivors = found[group]?.map(\.survivor) ?? []
+                guard case .restoration = Survivors.outlook(of: survivors) else { return true }
+                return survivors == earlier[group]?.map(\.survivor)
+            }
+            guard !isStable else { return completion(.success(found)) }
+            guard relistings > 0 else {
+                throw Fault(.overloaded, "replicas without a majority are still changing")
+            }
+            let again = step(of: completion) { [self] (_: Void) throws(Fault) in
+                try stableRemains(
+                    without: lost, after: found, relistings: relistings - 1, then: completion)
+            }
+            context.wait(atMost: Self.relistingPause) {
+                false
+            } then: { _ in
+                again(.success(()))
+            }
+        }
+        try remains(without: lost, isFinal: true, then: listed)
     }
 
     /// Includes the voters and connected servers that this one's state lacks, since it may be behind.

@@ -8,8 +8,8 @@ internal import Records
 /// Asks a server that remains for its replicas: u8 1 to give servers up or 0 to look only, then a u32
 /// for each lost server.
 package struct RemainsCall: PeerCall {
-    /// For each replica, as u64: group, id, last index and term, term, flags (1 votes, 2 can lead), end
-    /// offset; then the lists of voters, outgoing voters and learners.
+    /// For each replica, as u64: group, id, last index and term, term, flags (1 votes, 2 can lead, 4 is
+    /// leaving), end offset; then the lists of voters, outgoing voters and learners.
     package struct Response: PeerPayload {
         var replicas: [RemainingReplica]
     }
@@ -48,10 +48,11 @@ extension RemainsCall.Response {
             let members = Configuration(
                 voters: try reader.replicas(), outgoing: try reader.replicas(),
                 learners: try reader.replicas())
-            let survivor = Survivor(
+            var survivor = Survivor(
                 id: id, lastIndex: lastIndex, lastTerm: lastTerm, term: term,
                 configuration: members,
                 votes: flags & 1 != 0, canLead: flags & 2 != 0)
+            survivor.isLeaving = flags & 4 != 0
             return RemainingReplica(group: group, survivor: survivor, end: end)
         }
     }
@@ -59,7 +60,8 @@ extension RemainsCall.Response {
     package func append(to bytes: inout [UInt8]) {
         for replica in replicas {
             let survivor = replica.survivor
-            let flags: UInt64 = (survivor.votes ? 1 : 0) | (survivor.canLead ? 2 : 0)
+            let flags: UInt64 =
+                (survivor.votes ? 1 : 0) | (survivor.canLead ? 2 : 0) | (survivor.isLeaving ? 4 : 0)
             bytes.append(wide: replica.group)
             bytes.append(words: [
                 survivor.id.node, survivor.id.life, survivor.lastIndex.rawValue,

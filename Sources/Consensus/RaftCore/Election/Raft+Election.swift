@@ -19,7 +19,7 @@ extension Raft {
     ///
     /// Until then its log may be the only complete one, so that no other replica can be elected and
     /// the others must be able to elect this one (thesis 4.2.2).
-    private var isNeededAsVoter: Bool {
+    var isNeededAsVoter: Bool {
         if configuration.isVoter(id) { return true }
         return members.latestIndex > commit && members.previous?.isVoter(id) == true
     }

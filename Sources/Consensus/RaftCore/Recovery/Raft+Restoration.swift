@@ -10,10 +10,12 @@ internal import Positions
 extension Raft {
     /// The replica as one of those that are left of its group.
     public var survivor: Survivor {
-        Survivor(
+        var survivor = Survivor(
             id: id, lastIndex: lastIndex, lastTerm: entries.lastTerm, term: term,
             configuration: configuration, votes: !hasFailed && !hasLostEntries,
             canLead: !hasFailed && !hasLostEntries && !damaged.preventsLeading && installing == nil)
+        survivor.isLeaving = isNeededAsVoter && !configuration.isVoter(id) && !isRemoved
+        return survivor
     }
 
     /// Makes this replica the only voter, and its leader.

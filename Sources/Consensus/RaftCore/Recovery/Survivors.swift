@@ -16,6 +16,8 @@ public struct Survivor: Sendable, Equatable {
     public var votes: Bool
     /// Whether it can lead: it votes, and no entry is damaged.
     public var canLead: Bool
+    /// Whether its members lack it as a voter, but that removal is not committed: it can still lead.
+    package var isLeaving = false
 
     public init(
         id: ReplicaID, lastIndex: LogIndex, lastTerm: Term, term: Term,
@@ -38,7 +40,8 @@ public struct Survivor: Sendable, Equatable {
 
 /// The replicas that are left of a group, and how it can go on.
 ///
-/// Valid only if no message passes any more between the survivors and the lost replicas.
+/// Valid only if no message passes any more between the survivors and the lost replicas, and if the
+/// survivors were all in the given states at one moment.
 public enum Survivors {
     /// The way in which a group gets its next leader.
     public enum Outlook: Sendable, Equatable {
@@ -104,7 +107,7 @@ extension Survivor {
         func isMajority(of voters: [ReplicaID]) -> Bool {
             voters.isEmpty || voters.count(where: granting.contains) > voters.count / 2
         }
-        return configuration.isVoter(id) && isMajority(of: configuration.voters)
+        return (configuration.isVoter(id) || isLeaving) && isMajority(of: configuration.voters)
             && isMajority(of: configuration.outgoing)
     }
 }

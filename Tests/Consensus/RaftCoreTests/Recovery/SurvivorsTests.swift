@@ -52,6 +52,15 @@ struct SurvivorsTests {
         #expect(Survivors.outlook(of: joint + [old]) == .restoration(joint[1].id))
     }
 
+    @Test("go on by themselves under a leader whose removal is not committed yet")
+    func leaving() {
+        var leader = Self.survivor(4, last: 7, voters: [2])
+        let heir = Self.survivor(2, last: 6, voters: [2], outgoing: [4])
+        leader.isLeaving = true
+        #expect(Survivors.outlook(of: [leader, heir]) == .election)
+        #expect(Survivors.outlook(of: [leader]) == .restoration(leader.id))
+    }
+
     @Test("cannot be restored while the newest log is damaged")
     func damage() {
         var newest = Self.survivor(1, last: 9, voters: [1, 2, 3, 4, 5])
