@@ -392,8 +392,17 @@ package final class MajorityRecovery {
 
 extension ClusterLosses {
     /// Includes the partitions whose newest replica has failed since, and so was not restored.
+    ///
+    /// Also corrects those whose last replica was removed by a move that the restored metadata completed.
     fileprivate func withDamage(of later: ClusterLosses) -> ClusterLosses {
         var losses = self
+        let empty = Set(later.partitions.filter { $0.end == 0 }.map { "\($0.topic)-\($0.number)" })
+        for (place, own) in partitions.enumerated()
+        where own.end > 0 && !own.isDamaged && empty.contains("\(own.topic)-\(own.number)") {
+            losses.partitions[place] = Partition(
+                topic: own.topic, number: own.number, replicaCount: own.replicaCount, remaining: [],
+                source: nil, end: 0)
+        }
         for damaged in later.partitions where damaged.isDamaged {
             let place = partitions.firstIndex {
                 $0.topic == damaged.topic && $0.number == damaged.number

@@ -207,8 +207,10 @@ final class ClusterOperator {
                 let (group, voters) = (
                     GroupID(topic: topic.id, partition: number), placement.wanted.voters
                 )
+                // As above, a replica that has been moved away does not count.
+                let keepers = survivors.filter { placement.wanted.servers.contains($0.number) }
                 guard 2 * voters.count(where: lost.contains) >= voters.count,
-                    survivors.allSatisfy({ $0.shards.replica(of: group) == nil })
+                    keepers.allSatisfy({ $0.shards.replica(of: group) == nil })
                 else { continue }
                 world.records.noteLoss(of: group, from: .zero)
             }
