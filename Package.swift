@@ -200,6 +200,13 @@ let package = Package(
                 lifecycle, logging, metrics,
             ]),
 
+        // Schemas of records, and the decisions of their registry.
+        module("Schemas/Schemas", ["Expressions", "Records", "Bytes"], settings: pure),
+        module(
+            "Schemas/Registry",
+            ["Schemas", "ClusterCore", "Compression", "Records", "Faults", "Bytes"],
+            settings: pure),
+
         // Access rules, topics and consumer groups.
         module("Cluster/AccessCore", ["Faults", "Bytes"], settings: pure),
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"], settings: pure),
@@ -258,7 +265,7 @@ let package = Package(
             "Server/BrokerRuntime",
             [
                 "TransactionCore", "Participation",
-                "Callers", "Members", "Coordination",
+                "Callers", "Members", "Coordination", "Registry", "Schemas",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
@@ -266,7 +273,8 @@ let package = Package(
         module(
             "Server/Admin",
             [
-                "LogAPI", "BrokerRuntime", "ClusterCore", "AccessCore", "Meters", "Encryption",
+                "LogAPI", "BrokerRuntime", "Registry", "Schemas", "ClusterCore", "AccessCore",
+                "Meters", "Encryption",
                 "Sockets", "Records",
                 "Faults", "Bytes", hummingbird, hummingbirdCore, httpTypes, asyncAlgorithms,
                 grpcCore,
@@ -307,7 +315,8 @@ let package = Package(
         module(
             "Protocols/LogService",
             [
-                "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Threading", "Traces",
+                "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Registry", "Schemas",
+                "Threading", "Traces",
                 "Meters", "GroupCore", "ClusterCore", "AccessCore", "CommitLog", "Encryption",
                 "Records", "Faults", "Bytes", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf,
                 nioCore, http2, hpack, deque, logging,
@@ -336,7 +345,8 @@ let package = Package(
                 "CordwoodClient", "Certificates", "KafkaProtocol", "Sasl", "Agent", "Telemetry",
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
-                "Bytes", arguments, logging,
+                "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
+                logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 
@@ -431,6 +441,8 @@ let package = Package(
                 "TestSupport", "Membership", "SerfCore", "SwimCore", "SerfWire", "Bytes", nioCore,
                 nioPosix, lifecycle, logging,
             ]),
+        tests("Schemas/SchemasTests", exclude: ["Samples"]),
+        tests("Schemas/RegistryTests"),
         tests("Cluster/AccessCoreTests", ["TestSupport"]),
         tests("Cluster/ClusterCoreTests"),
         tests("Cluster/ControlCoreTests", ["TestSupport", "SimulatedDisk"]),
@@ -480,7 +492,7 @@ let package = Package(
         tests("Client/CertificatesTests"),
         tests(
             "Client/CommandsTests",
-            ["CordwoodTesting", "LogAPI", "SwimCore", "TestSupport", swiftProtobuf]),
+            ["CordwoodTesting", "SwimCore", "TestSupport", swiftProtobuf]),
         tests("Simulation/SimulationCoreTests"),
         tests("Simulation/SimulationTests", ["TestSupport", "Bytes"]),
         tests("Simulation/ServerSimulationTests"),

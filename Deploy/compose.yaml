@@ -7,6 +7,7 @@
 #   Kafka     127.0.0.1:9092      cordwood-1:9092
 #   gRPC      127.0.0.1:8400      cordwood-1:8400
 #   console   127.0.0.1:8480      cordwood-1:8480
+#   schemas   127.0.0.1:8081      cordwood-1:8081    after removing the # before two lines below
 
 name: cordwood
 
@@ -23,6 +24,7 @@ x-settings: &settings
   CORDWOOD_GOSSIP_SEEDS: cordwood-1,cordwood-2,cordwood-3
   CORDWOOD_LISTEN_PEERS_ADDRESS: 0.0.0.0:8402
   CORDWOOD_LISTEN_KAFKA_NAMED_HOST_ADDRESS: 0.0.0.0:9094
+  # CORDWOOD_LISTEN_SCHEMAS_ADDRESS: 0.0.0.0:8081
   CORDWOOD_SHUTDOWN_GRACE: 25s
 
 services:
@@ -37,7 +39,11 @@ services:
       CORDWOOD_LISTEN_ADMIN_ADVERTISE: cordwood-1
       CORDWOOD_LISTEN_KAFKA_ADVERTISE: cordwood-1:9092
       CORDWOOD_LISTEN_KAFKA_NAMED_HOST_ADVERTISE: 127.0.0.1:9092
-    ports: ["127.0.0.1:9092:9094", "127.0.0.1:8400:8400", "127.0.0.1:8480:8480"]
+    ports:
+      - "127.0.0.1:9092:9094"
+      - "127.0.0.1:8400:8400"
+      - "127.0.0.1:8480:8480"
+      # - "127.0.0.1:8081:8081"
     volumes: ["data-1:/var/lib/cordwood"]
 
   cordwood-2:

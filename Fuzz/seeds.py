@@ -136,10 +136,18 @@ def peer_frames():
             stream = stream[end:]
 
 
+def schema_texts():
+    """A type, a schema, a zero, and data."""
+    for path in sorted((TESTS / "Schemas" / "SchemasTests" / "Samples").iterdir()):
+        kind = [".avsc", ".json", ".proto"].index(path.suffix)
+        for data in (b"", b"\0\x08\x01\x12\x02ab", b'{"id": 1}', bytes(16)):
+            yield bytes([kind]) + path.read_bytes() + b"\0" + data
+
+
 TARGETS = {"KafkaMessages": kafka_messages, "RecordBatches": record_batches,
            "Codecs": codecs, "StoredForms": stored_forms,
            "StoredNumbers": stored_numbers, "SerfMessages": serf_messages,
-           "PeerFrames": peer_frames}
+           "PeerFrames": peer_frames, "SchemaTexts": schema_texts}
 
 
 def main(folder):

@@ -39,6 +39,7 @@ def cluster(directory: pathlib.Path) -> Iterator[Cluster]:
     cluster = Cluster(binary, directory)
     for server in cluster.servers.values():
         server.settings["compaction.interval"] = "100ms"
+        server.settings["listen.schemas.address"] = "127.0.0.1:0"
     # Otherwise librdkafka reports each attempt to reach a killed server.
     cluster.client["log_level"] = 0
     try:

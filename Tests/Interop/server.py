@@ -155,8 +155,8 @@ class Server:
 def environment(settings):
     """The environment of this process, with settings in place of its own.
 
-    Servers have no admin port unless a test asks for one: they would all want the same."""
-    settings = {"listen.admin.address": "none", **settings}
+    Servers have no HTTP port unless a test asks for one: they would all want the same."""
+    settings = {"listen.admin.address": "none", "listen.schemas.address": "none", **settings}
     variables = {name: value for name, value in os.environ.items()
                  if not name.startswith("CORDWOOD_")}
     for key, value in settings.items():

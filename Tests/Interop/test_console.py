@@ -18,6 +18,7 @@ PAGES = {
     "": None, "topics": "Topics", f"topics/{ORDERS}": ORDERS, f"topics/{ORDERS}/messages": ORDERS,
     f"topics/{ORDERS}/settings": ORDERS, "groups": "Groups", "groups/a%2Fb%20%3Ci%3E%3F%26%23": GROUP,
     f"topics/{ORDERS}/segments": ORDERS, "clients": "Clients", "servers": "Servers", "access": "Access",
+    "schemas": "Schemas",
 }
 
 # Each would set `hit`, or ask the server for something, if it were more than text.
@@ -32,6 +33,7 @@ class Site:
     """A server with a console, and clients that write to it."""
 
     def __init__(self, server):
+        self.server = server
         self.url = f"http://{server.admin}"
         self.kafka = server.kafka
         self.producer = confluent_kafka.Producer({
@@ -385,6 +387,29 @@ def test_a_list_that_is_redrawn_does_not_cancel_a_navigation(page):
         document.querySelector("[type=search]").dispatchEvent(new Event("input"));
     }""")
     expect(page.locator("h1")).to_have_text(ORDERS)
+
+
+def test_schemas_show_their_differences_and_decode_records(page, site, tmp_path):
+    fields = [{"name": "id", "type": "long", "doc": SCRIPTS[1]}]
+    for added in ([], [{"name": "note", "type": "string", "default": ""}]):
+        (tmp_path / "s.avsc").write_text(json.dumps({"type": "record", "name": "R", "fields": fields + added}))
+        site.server.command("schema", "add", "typed-value", tmp_path / "s.avsc")
+    page.goto("/#/schemas")
+    page.get_by_role("link", name="typed-value").click()
+    expect(page.locator("ins").filter(has_text='"note"')).to_have_count(1)
+    expect(page.get_by_label("Schema", exact=True)).to_contain_text(SCRIPTS[1])
+    assert not violations(page)
+    page.get_by_label("Version", exact=True).select_option("1")
+    expect(page.get_by_label("Schema", exact=True)).not_to_contain_text("note")
+
+    big = b"\x82" + b"\x80" * 7 + b"\x20"
+    site.produce("typed", [b"\0\0\0\0\2" + big + b"\4hi", b"\0\0\0\0\2\2"])
+    page.goto("/#/topics/typed/messages")
+    rows = page.locator("[role=option]")
+    expect(rows.first).to_contain_text(f'{{"id":{2**60 + 1},"note":"hi"}}')
+    rows.last.click()
+    expect(page.locator("aside")).to_contain_text("Not decoded: the data ends too early")
+    site.server.command("topic", "delete", "typed", "--yes")
 
 
 def test_a_group_shows_how_far_it_is_behind(page):

@@ -35,6 +35,9 @@ METHODS = {
         "ListUsers", "SetUserCredentials", "RemoveUser", "ListQuotas", "SetQuotas",
         "ListRefusedKeys", "RefuseKey", "AcceptKey"},
     "cordwood.v1.ProducerService": {"AllocateProducerId"},
+    "cordwood.v1.SchemaService": {
+        "ListSubjects", "DescribeSubject", "GetSchema", "RegisterSchema", "CheckSchema",
+        "DeleteSchema", "ConfigureSubject"},
     "cordwood.v1.TransactionService": {
         "ListTransactions", "DescribeTransaction", "AbortTransaction"},
     "grpc.health.v1.Health": {"Check", "Watch"},

@@ -79,12 +79,15 @@ def test_three_pods_with_tls_serve_clients_inside_and_outside(site, issuer, clos
 
 
 def test_a_single_insecure_pod_needs_no_secret(site, closing):
-    values = INSECURE | {"replicas": 1, "founders": 1}
-    pod = start_pod(site, render(values)["StatefulSet", "cordwood"]["spec"], 0)
+    values = INSECURE | {"replicas": 1, "founders": 1, "schemaRegistry": True}
+    rendered = render(values)
+    pod = start_pod(site, rendered["StatefulSet", "cordwood"]["spec"], 0)
     closing(pod.close)
     publish(site, [pod])
     until(lambda: pod.is_ready, "a ready pod")
     assert get(f"http://cordwood-0.{HEADLESS}:8480/metrics")[0] == 200
+    assert get(f"http://cordwood-0.{DOMAIN}:8081/subjects")[0] == 200
+    assert 8081 in [port["port"] for port in rendered["Service", "cordwood"]["spec"]["ports"]]
 
 
 def check_listener(addresses):

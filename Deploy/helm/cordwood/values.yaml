@@ -83,11 +83,14 @@ external:
   # Annotations of the Services.
   annotations: {}
 
+# Serves the API of the schema registry on port 8081 of the Service, inside the cluster.
+schemaRegistry: false
+
 # Allows replication and gossip only between the servers. The lists take NetworkPolicy peers; the
 # default is all pods of the namespace. With `external`, its ports are open to all.
 networkPolicy:
   enabled: false
-  # Kafka and gRPC.
+  # Kafka, gRPC and the schema registry.
   clients:
     - podSelector: {}
   # Metrics and the console.

@@ -16,11 +16,22 @@ package struct ProtobufFields: Sequence, IteratorProtocol {
 
     private var rest: ArraySlice<UInt8>
 
+    /// Whether the last value was cut short, or its tag was invalid.
+    package private(set) var isMalformed = false
+
+    /// Whether all bytes were read.
+    package var isAtEnd: Bool { rest.isEmpty }
+
     package init(_ message: ArraySlice<UInt8>) { rest = message }
 
     package mutating func next() -> (number: UInt64, value: Value)? {
-        guard let tag = takeVarint(), let type = WireType(rawValue: tag & 7) else { return nil }
-        return take(type).map { (tag >> 3, $0) }
+        guard !isAtEnd else { return nil }
+        guard let tag = takeVarint(), let type = WireType(rawValue: tag & 7), let value = take(type)
+        else {
+            isMalformed = true
+            return nil
+        }
+        return (tag >> 3, value)
     }
 
     /// Reads a value without a tag, as in a packed field.

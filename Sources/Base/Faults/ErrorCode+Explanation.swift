@@ -37,7 +37,7 @@ extension ErrorCode {
             )
         case .topicNotFound:
             (
-                "The topic does not exist.",
+                "The topic, or the subject or schema, does not exist.",
                 "The name is misspelt, or the topic was deleted or never created.",
                 "See `cordwood topic list`; create it with `cordwood topic create NAME`."
             )

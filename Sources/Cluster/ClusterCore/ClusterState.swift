@@ -30,6 +30,8 @@ public struct ClusterState: Sendable, Equatable {
     public internal(set) var access = AccessState()
     /// The settings of consumer groups.
     package internal(set) var groupConfigs = GroupConfigs()
+    /// The schemas of records.
+    package internal(set) var registry = RegistryState()
     /// The first producer id that is not reserved.
     public internal(set) var producerIDsEnd: Int64 = 0
     /// The answers to the latest requests, oldest first.
@@ -151,6 +153,7 @@ extension ClusterState {
         case .topic(let change): return try decide(change)
         case .access(let change): try decide(change)
         case .group(let change): try groupConfigs.apply(change)
+        case .schema(let change): try registry.apply(change)
         case .state(let state): try replace(with: state)
         }
         return .done

@@ -90,6 +90,10 @@ public struct TopicSettings: Sendable, Equatable {
     package var timestampBeforeMax = Int64.max
     /// `message.timestamp.after.max.ms`.
     package var timestampAfterMax = Int64.max
+    /// `confluent.key.schema.validation` and `confluent.key.subject.name.strategy`.
+    package var keySchemas = SchemaValidation()
+    /// The same for values.
+    package var valueSchemas = SchemaValidation()
     /// `compression.type`.
     public var compression: Compression = .producer
 

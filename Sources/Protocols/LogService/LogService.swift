@@ -7,6 +7,7 @@
 //                    TopicServiceProvider cordwood.v1.TopicService ─┘      └────▶ GroupCoordinator
 //                    GroupServiceProvider cordwood.v1.GroupService ────────────────────┘
 //                    TransactionServiceProvider cordwood.v1.TransactionService ─▶ Broker
+//                    SchemaServiceProvider cordwood.v1.SchemaService ─▶ Broker
 //                    MemberServiceProvider cordwood.v1.MemberService ─▶ ServerRegistry, ServerGossip
 //                    HealthService        grpc.health.v1.Health
 //                    ReflectionService    grpc.reflection.v1 and v1alpha

@@ -26,6 +26,7 @@ public struct LogServices: Sendable {
         + Cordwood_V1_ProducerService.Method.descriptors
         + Cordwood_V1_TopicService.Method.descriptors + Cordwood_V1_GroupService.Method.descriptors
         + Cordwood_V1_TransactionService.Method.descriptors
+        + Cordwood_V1_SchemaService.Method.descriptors
         + Cordwood_V1_ClusterService.Method.descriptors
         + Cordwood_V1_MemberService.Method.descriptors
         + Cordwood_V1_AccessService.Method.descriptors
@@ -61,7 +62,7 @@ public struct LogServices: Sendable {
             .log_v1_Log, .cordwood_v1_LogService, .cordwood_v1_ProducerService,
             .cordwood_v1_TopicService, .cordwood_v1_GroupService, .cordwood_v1_ClusterService,
             .cordwood_v1_MemberService, .cordwood_v1_AccessService, .cordwood_v1_TelemetryService,
-            .cordwood_v1_TransactionService,
+            .cordwood_v1_TransactionService, .cordwood_v1_SchemaService,
         ]
         let health = ServiceDescriptor.grpc_health_v1_Health
         let index = DescriptorIndex(
@@ -75,6 +76,7 @@ public struct LogServices: Sendable {
                 TopicServiceProvider(serviceContext),
                 GroupServiceProvider(serviceContext),
                 TransactionServiceProvider(serviceContext),
+                SchemaServiceProvider(serviceContext),
                 ClusterServiceProvider(serviceContext),
                 MemberServiceProvider(serviceContext),
                 AccessServiceProvider(serviceContext),

@@ -91,7 +91,7 @@ enum AdminRouter {
                 try await route.answer(request, context, parts)
             }
         }
-        let records = RecordRoutes(services: parts.services, memory: parts.broker.memory)
+        let records = RecordRoutes(services: parts.services, broker: parts.broker)
         api.get("/topics/{topic}/records") { try await records.page($0, $1) }
         api.get("/topics/{topic}/offsets") { try await records.offsets($0, $1) }
         api.get("/topics/{topic}/tail") { try await records.tail($0, $1) }

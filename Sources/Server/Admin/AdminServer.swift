@@ -7,7 +7,7 @@ package import NIOCore
 internal import ServiceLifecycle
 internal import Synchronization
 
-/// The HTTP server of the admin port.
+/// The HTTP server of the admin port, or of the schema registry's.
 ///
 /// Any thread may call.
 public final class AdminServer: Sendable {
@@ -32,12 +32,27 @@ public final class AdminServer: Sendable {
     package static func start(
         _ listener: AdminListener, on loops: any EventLoopGroup, logger: Logger
     ) async throws -> AdminServer {
+        let starting = AdminRouter.starting(listener).buildResponder()
+        return try await start(listener, AdminResponder(listener, starting), loops, logger)
+    }
+
+    /// Serves the API of the schema registry until ``finish(within:)``.
+    package static func startRegistry(
+        _ listener: AdminListener, _ parts: AdminParts, on loops: any EventLoopGroup, logger: Logger
+    ) async throws -> AdminServer {
+        let registry = SchemaResponder(listener: listener, parts: parts)
+        return try await start(listener, AdminResponder(listener, registry), loops, logger)
+    }
+
+    private static func start(
+        _ listener: AdminListener, _ responder: AdminResponder, _ loops: any EventLoopGroup,
+        _ logger: Logger
+    ) async throws -> AdminServer {
         // The server logs its own addresses.
         var quiet = logger
         quiet.logLevel = max(logger.logLevel, .warning)
         let (ports, bound) = AsyncStream<Int>.makeStream()
         let (tls, prepare) = (listener.tls, listener.prepare)
-        let responder = AdminResponder(listener)
         let application = Application(
             responder: responder,
             server: HTTPServerBuilder { responder in
@@ -89,11 +104,11 @@ public final class AdminServer: Sendable {
 /// Passes requests to the router of the starting server, and later to that of the started one.
 private final class AdminResponder: HTTPResponder {
     private let listener: AdminListener
-    private let router: Mutex<RouterResponder<AdminContext>>
+    private let router: Mutex<any HTTPResponder<AdminContext>>
 
-    init(_ listener: AdminListener) {
+    init(_ listener: AdminListener, _ first: some HTTPResponder<AdminContext>) {
         self.listener = listener
-        router = Mutex(AdminRouter.starting(listener).buildResponder())
+        router = Mutex(first)
     }
 
     func serve(_ parts: AdminParts) {

@@ -10,6 +10,9 @@ listen.peers.advertise: $(POD_NAME).{{ $headless }}:8402
 listen.kafka.address: 0.0.0.0:9092
 listen.kafka.advertise: $(POD_NAME).{{ $headless }}:9092
 listen.admin.address: 0.0.0.0:8480
+{{- if .Values.schemaRegistry }}
+listen.schemas.address: 0.0.0.0:8081
+{{- end }}
 cluster.expect: {{ .Values.founders }}
 gossip.bind: 0.0.0.0:8401
 gossip.advertise: $(POD_IP):8401
@@ -66,6 +69,9 @@ memory.limit: {{ divf $bytes $units.Mi | int }}MiB
 cluster.name: {{ print (include "cordwood.name" .) "." .Release.Namespace | trunc 64 }}
 node.rack: $(POD_ZONE)
 listen.admin.advertise: $(POD_NAME).{{ include "cordwood.headlessHost" . }}
+{{- if .Values.schemaRegistry }}
+listen.schemas.advertise: {{ include "cordwood.name" . }}.{{ .Release.Namespace }}
+{{- end }}
 metrics.public: {{ not .Values.insecure }}
 {{- end -}}
 

@@ -27,3 +27,6 @@ spec:
   ports:
     - {name: grpc, port: 8400, targetPort: grpc}
     - {name: kafka, port: 9092, targetPort: kafka}
+    {{- if .Values.schemaRegistry }}
+    - {name: schemas, port: 8081, targetPort: schemas}
+    {{- end }}

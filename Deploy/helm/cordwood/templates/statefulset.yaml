@@ -94,6 +94,9 @@ spec:
             - {name: peers, containerPort: 8402}
             - {name: admin, containerPort: 8480}
             - {name: kafka, containerPort: 9092}
+            {{- if .Values.schemaRegistry }}
+            - {name: schemas, containerPort: 8081}
+            {{- end }}
             {{- if .Values.external.enabled }}
             - {name: external, containerPort: 9094}
             {{- end }}

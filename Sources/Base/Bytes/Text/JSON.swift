@@ -6,6 +6,8 @@ package enum JSON: Equatable, Sendable {
     case bool(Bool)
     case number(Int64)
     case decimal(Double)
+    /// A number as it was written.
+    case numeral(String)
     case string(String)
     case array([JSON])
     case object([Member])
@@ -35,6 +37,7 @@ package enum JSON: Equatable, Sendable {
         case .bool(let value): bytes += (value ? "true" : "false").utf8
         case .number(let value): bytes += "\(value)".utf8
         case .decimal(let value): Self.append(value, to: &bytes)
+        case .numeral(let text): bytes += text.utf8
         case .string(let text): Self.append(text.utf8, to: &bytes)
         case .array(let values):
             bytes.append(UInt8(ascii: "["))
@@ -71,6 +74,10 @@ package enum JSON: Equatable, Sendable {
     }
 
     /// Appends a quoted string, whose bytes must be UTF-8.
+    package static func appendQuoted(_ text: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
+        append(text, to: &bytes)
+    }
+
     private static func append(_ text: some Sequence<UInt8>, to bytes: inout [UInt8]) {
         bytes.append(UInt8(ascii: "\""))
         for byte in text {

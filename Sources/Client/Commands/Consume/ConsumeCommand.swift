@@ -25,6 +25,8 @@ struct ConsumeCommand: Verb {
             -o jsonl keeps everything about a record, for `cordwood produce -i jsonl`. -o csv prints \
             values that are JSON objects as rows.
 
+            Keys and values that name a schema of the registry are decoded to JSON in the table, in \
+            the members key_decoded and value_decoded of JSON output, and elsewhere with --decode.
             FORMAT (-f): \(RecordTemplate.fields)
             """))
 
@@ -103,7 +105,8 @@ struct ConsumeCommand: Verb {
     }
 
     func perform(in session: Session) async throws {
-        let printer = RecordPrinter(try format.form(isTerminal: session.output.isTerminal))
+        let printer = RecordPrinter(
+            try format.form(isTerminal: session.output.isTerminal), decodes: format.decode)
         var run = Run(printer: printer, session: session, remaining: count ?? .max)
         do {
             try await connection.withClient(in: session) { client in
@@ -114,13 +117,16 @@ struct ConsumeCommand: Verb {
                     before: follow ? nil : to?.position(now: now) ?? .end,
                     isolation: isolation == .committed ? .committed : .uncommitted
                 ) { consumer in
-                    try await print(consumer, &run)
+                    try await print(consumer, client, &run)
                 }
             }
         } catch  where follow && Task.isCancelled && !(error is Output.ReaderIsGone) {
             // Ctrl-C ends `--follow`, and is not an error.
         }
         session.console.endProgress()
+        if let place = run.printer.firstUndecoded {
+            session.console.say(Listing.printable("note: \(place)"))
+        }
         if session.output.isFile {
             session.console.remark(HumanText.noun(run.recordCount, "record"))
         }
@@ -140,11 +146,14 @@ struct ConsumeCommand: Verb {
         let began = ContinuousClock.now
     }
 
-    private func print(_ consumer: Consumer, _ run: inout Run) async throws {
+    private func print(_ consumer: Consumer, _ client: CordwoodClient, _ run: inout Run)
+        async throws
+    {
         run.buffer += run.printer.opening.utf8
         let keys = Set(key.map { Array($0.utf8) })
         for try await batch in consumer.batches {
             let place = RecordPlace(topic: batch.topic, partition: batch.partition)
+            await run.printer.prepare(for: batch.records, client)
             for record in batch.records where run.remaining > 0 {
                 guard keys.isEmpty || record.key.map(keys.contains) == true else { continue }
                 try await print(record, from: place, &run)
@@ -171,6 +180,7 @@ struct ConsumeCommand: Verb {
         )
         let records = table.values.sorted { ($0.partition, $0.offset) < ($1.partition, $1.offset) }
         run.buffer += run.printer.opening.utf8
+        await run.printer.prepare(for: records.lazy.map(\.record), client)
         for found in records.prefix(run.remaining) {
             let place = RecordPlace(topic: topic, partition: found.partition)
             try await print(found.record, from: place, &run)

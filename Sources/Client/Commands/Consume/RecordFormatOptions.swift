@@ -29,6 +29,9 @@ struct RecordFormatOptions: ParsableArguments, Sendable {
             valueName: "names"))
     var columns: String?
 
+    @Flag(help: "Print keys and values that name a schema as JSON also with -o raw, -o csv and -f.")
+    var decode = false
+
     @OptionGroup var csv: CSVOptions
 
     /// The format for the records; throws for contradictory options.

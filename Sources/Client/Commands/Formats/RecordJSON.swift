@@ -2,13 +2,18 @@
 
 internal import Bytes
 internal import CordwoodClient
+internal import Records
 
 /// A record as a JSON object.
 enum RecordJSON {
     /// Appends a record as a JSON object.
     ///
-    /// Keys and values that are not UTF-8 are written as base64, under another name.
-    static func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8]) {
+    /// Keys and values that are not UTF-8 are written as base64, under another name. Those that name
+    /// a schema get further members.
+    static func append(
+        _ record: Record, from place: RecordPlace, decoder: RecordDecoder? = nil,
+        to bytes: inout [UInt8]
+    ) {
         let members: [JSON.Member] = [
             .init("topic", .string(place.topic)), .init("partition", .number(place.partition)),
             .init("offset", .number(record.offset.rawValue)),
@@ -18,6 +23,14 @@ enum RecordJSON {
             .init("headers", .array(record.headers.map(header))),
         ]
         JSON.object(members).append(to: &bytes)
+        for side in [SchemaTag.Side.key, .value] {
+            guard let decoded = decoder?.decode(side, of: record) else { continue }
+            bytes.removeLast()
+            bytes += #","\#(side.rawValue)_schema":"\#(decoded.tag)","\#(side.rawValue)_"#.utf8
+            bytes += (decoded.json == nil ? #"error":"# : #"decoded":"#).utf8
+            bytes += decoded.json ?? Array(JSON.text(decoded.error).text.utf8)
+            bytes.append(UInt8(ascii: "}"))
+        }
     }
 
     private static func header(_ header: Record.Header) -> JSON {
@@ -33,11 +46,17 @@ enum RecordJSON {
 }
 
 extension RecordJSON {
-    /// Parses an object that ``append(_:from:to:)`` has written, or one with fewer members.
+    /// Parses an object that ``append(_:from:decoder:to:)`` has written, or one with fewer members.
     ///
     /// A key or value that is neither a string nor null is taken as its JSON text.
-    static func parts(of line: [UInt8]) throws(BadInput) -> LineFormat.Parts {
+    ///
+    /// - Parameter decoded: Whether to prefer the decoded key and value, since they are encoded anew.
+    static func parts(of line: [UInt8], decoded: (key: Bool, value: Bool) = (false, false))
+        throws(BadInput) -> LineFormat.Parts
+    {
         var fields = try Fields(line)
+        if decoded.key { fields.preferDecoded("key") }
+        if decoded.value { fields.preferDecoded("value") }
         guard fields.has("value") || fields.has("value_base64") else {
             throw BadInput(
                 "it has no member \"value\"", hint: "Omit -i jsonl to produce each line as it is.")
@@ -60,7 +79,10 @@ extension RecordJSON {
             }
             parts.timestamp = time
         }
-        try fields.requireOnly(["topic", "offset"])
+        try fields.requireOnly([
+            "topic", "offset", "key_schema", "key_decoded", "key_error", "value_schema",
+            "value_decoded", "value_error",
+        ])
         return parts
     }
 
@@ -93,6 +115,16 @@ extension RecordJSON {
         func has(_ name: String) -> Bool { values[name] != nil }
 
         mutating func take(_ name: String) -> [UInt8]? { values.removeValue(forKey: name)?.bytes }
+
+        mutating func preferDecoded(_ name: String) {
+            guard let decoded = values["\(name)_decoded"] else { return }
+            var json = decoded.bytes ?? Array("null".utf8)
+            if case .string(let text) = decoded {
+                json = []
+                JSON.appendQuoted(text[...], to: &json)
+            }
+            (values[name], values["\(name)_base64"]) = (.other(json), nil)
+        }
 
         mutating func content(_ name: String) throws(BadInput) -> [UInt8]? {
             let plain = take(name)

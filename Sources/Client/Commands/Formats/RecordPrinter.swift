@@ -2,6 +2,7 @@
 
 internal import CordwoodClient
 internal import Faults
+internal import Records
 
 /// The partition that a record was read from.
 struct RecordPlace {
@@ -35,7 +36,21 @@ struct RecordPrinter: Sendable {
     private var form: Form
     private var printed = 0
 
-    init(_ form: Form) { self.form = form }
+    /// `nil` if keys and values are printed as they are.
+    private var decoder: RecordDecoder?
+    /// The first record whose bytes were printed without the reason, although it names a schema.
+    private(set) var firstUndecoded: String?
+
+    /// - Parameter decodes: Whether to decode also in the forms that would otherwise keep the bytes.
+    init(_ form: Form, decodes: Bool = false) {
+        self.form = form
+        decoder = decodes || [.table, .json, .jsonl].contains(form) ? RecordDecoder() : nil
+    }
+
+    /// Fetches the schemas of the next records.
+    mutating func prepare(for records: some Sequence<Record>, _ client: CordwoodClient) async {
+        await decoder?.prepare(for: records, client)
+    }
 
     /// The text before the first record.
     var opening: String { form == .json ? "[" : "" }
@@ -50,18 +65,24 @@ struct RecordPrinter: Sendable {
     mutating func append(_ record: Record, from place: RecordPlace, to bytes: inout [UInt8])
         throws(Fault)
     {
+        var (record, problem) = (record, String?.none)
+        if decoder != nil, form != .json, form != .jsonl { problem = decode(&record) }
+        if let problem, form != .table, firstUndecoded == nil {
+            firstUndecoded =
+                "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue): \(problem)"
+        }
         switch form {
         case .raw(let delimiter):
             if let value = record.value { bytes.append(contentsOf: value) }
             if record.headers.isEmpty || !record.isUnterminated {
                 bytes.append(contentsOf: delimiter)
             }
-        case .table: appendLine(record, place, to: &bytes)
+        case .table: appendLine(record, place, problem, to: &bytes)
         case .json:
             bytes += (printed == 0 ? "\n  " : ",\n  ").utf8
-            RecordJSON.append(record, from: place, to: &bytes)
+            RecordJSON.append(record, from: place, decoder: decoder, to: &bytes)
         case .jsonl:
-            RecordJSON.append(record, from: place, to: &bytes)
+            RecordJSON.append(record, from: place, decoder: decoder, to: &bytes)
             bytes.append(0x0a)
         case .csv(var writer):
             do {
@@ -78,13 +99,25 @@ struct RecordPrinter: Sendable {
         printed += 1
     }
 
-    private func appendLine(_ record: Record, _ place: RecordPlace, to bytes: inout [UInt8]) {
+    /// Replaces key and value by their JSON; returns the reason if one that names a schema stays as it is.
+    private func decode(_ record: inout Record) -> String? {
+        let (key, value) = (decoder?.decode(.key, of: record), decoder?.decode(.value, of: record))
+        if let json = key?.json { record.key = json }
+        if let json = value?.json { record.value = json }
+        return value?.error.map { "value not decoded: \($0)" }
+            ?? key?.error.map { "key not decoded: \($0)" }
+    }
+
+    private func appendLine(
+        _ record: Record, _ place: RecordPlace, _ problem: String?, to bytes: inout [UInt8]
+    ) {
         func text(_ bytes: [UInt8]) -> String {
             Listing.printable(String(decoding: bytes, as: UTF8.self))
         }
         var line = "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue)  "
         if let key = record.key { line += "\(text(key))  " }
         line += record.value.map(text) ?? "(no value)"
+        if let problem { line += "  (\(Listing.printable(problem)))" }
         bytes += line.utf8
         bytes.append(0x0a)
     }

@@ -72,7 +72,8 @@ struct GroupConsumeCommand: Verb {
     }
 
     func perform(in session: Session) async throws {
-        var printer = RecordPrinter(try format.form(isTerminal: session.output.isTerminal))
+        var printer = RecordPrinter(
+            try format.form(isTerminal: session.output.isTerminal), decodes: format.decode)
         var options = GroupConsumerOptions(
             start: from?.position(now: session.now()) ?? .start, instanceID: instanceId)
         options.clientID = clientId
@@ -88,7 +89,7 @@ struct GroupConsumeCommand: Verb {
                 try await client.withGroupConsumer(
                     group, topics: topics, pattern: pattern, options: options
                 ) { consumer in
-                    try await print(consumer, &printer, session)
+                    try await print(consumer, client, &printer, session)
                 }
             }
             try await session.output.write(printer.closing)
@@ -96,10 +97,14 @@ struct GroupConsumeCommand: Verb {
             // Ctrl-C is the normal way to leave, and is not an error.
             session.output.writeNow(printer.closing)
         }
+        if let place = printer.firstUndecoded {
+            session.console.say(Listing.printable("note: \(place)"))
+        }
     }
 
     private func print(
-        _ consumer: GroupConsumer, _ printer: inout RecordPrinter, _ session: Session
+        _ consumer: GroupConsumer, _ client: CordwoodClient, _ printer: inout RecordPrinter,
+        _ session: Session
     ) async throws {
         func report(_ change: String, _ partitions: [GroupPartition]) {
             session.console.say(
@@ -116,6 +121,7 @@ struct GroupConsumeCommand: Verb {
                 let place = RecordPlace(topic: batch.topic, partition: batch.partition)
                 let records = batch.records.prefix(remaining)
                 var bytes: [UInt8] = []
+                await printer.prepare(for: records, client)
                 for record in records { try printer.append(record, from: place, to: &bytes) }
                 try await session.output.write(bytes)
                 remaining -= records.count

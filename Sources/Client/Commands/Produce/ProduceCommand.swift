@@ -23,6 +23,7 @@ struct ProduceCommand: Verb {
             -i jsonl reads the output of `cordwood consume -o jsonl`. -i csv makes each row a JSON \
             object of strings, named by the header.
 
+            With --schema, each value is JSON as `cordwood consume --decode` prints it.
             A missing topic is created automatically on a local server, and with --create on a \
             remote one.
             """))
@@ -65,10 +66,12 @@ struct ProduceCommand: Verb {
     var atMostOnce = false
 
     @OptionGroup var reading: InputFormatOptions
+    @OptionGroup var encoding: EncodingOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
     func check() throws(Fault) {
+        try encoding.check()
         let form = try reading.form(hasKey: key != nil)
         if form.hasKey, key != nil {
             throw Fault(
@@ -92,6 +95,7 @@ struct ProduceCommand: Verb {
         let form = try reading.form(hasKey: key != nil)
         let began = ContinuousClock.now
         let summary = try await connection.withClient(in: session) { client in
+            let encoder = try await encoding.encoder(client)
             let topic = try await ensureTopic(client, session)
             let count = topic.partitionCount
             if file != nil, form.isLines, count > 1, partition == nil, key == nil {
@@ -101,7 +105,8 @@ struct ProduceCommand: Verb {
             if input.isTerminal, form.isLines {
                 session.console.remark("each line is a record; press Ctrl-D to finish")
             }
-            let feeder = RecordFeeder(self, form: form, input: input, console: session.console)
+            let feeder = RecordFeeder(
+                self, form: form, encoder: encoder, input: input, console: session.console)
             return try await client.withProducer(topic.name, options(for: topic)) { producer in
                 try await feeder.feed(producer)
             }

@@ -34,13 +34,18 @@ struct RecordFeeder {
     private let input: Input
     private let console: Console
     private let form: InputForm
+    private let encoder: RecordEncoder?
     private let isFile: Bool
     private let path: String?
     private let key: [UInt8]?
     private let headers: [Record.Header]
     private let partition: Int?
 
-    init(_ command: ProduceCommand, form: InputForm, input: Input, console: Console) {
+    init(
+        _ command: ProduceCommand, form: InputForm, encoder: RecordEncoder?, input: Input,
+        console: Console
+    ) {
+        self.encoder = encoder
         self.input = input
         self.console = console
         self.form = form
@@ -58,14 +63,19 @@ struct RecordFeeder {
     ///   from.
     func feed(_ producer: Producer) async throws -> Summary {
         var run = Run()
+        var parts = LineFormat.Parts(headers: headers)
         switch form {
         case .whole:
             let bytes = try await input.readAll(limit: Self.recordBytesMax)
             run.summary.byteCount = bytes.count
-            try await send(
-                LineFormat.Parts(value: bytes, headers: headers + unterminated), producer, &run)
-        case .tombstone: try await send(LineFormat.Parts(headers: headers), producer, &run)
+            parts = LineFormat.Parts(value: bytes, headers: headers + unterminated)
+        case .tombstone: break
         case .lines, .jsonl, .csv: return try await feedRecords(producer)
+        }
+        do {
+            try await send(parts, producer, &run)
+        } catch let error as BadInput {
+            throw unreadable(run, error.reason, hint: error.hint ?? "Correct the input.")
         }
         try await finish(producer, &run)
         return run.summary
@@ -189,7 +199,7 @@ struct RecordFeeder {
     ///
     /// Used only with `--file`; the last line of other input always counts as complete.
     private var unterminated: [Record.Header] {
-        isFile ? [Record.Header(RecordPrinter.unterminatedHeader, [])] : []
+        isFile && encoder?.value == nil ? [Record.Header(RecordPrinter.unterminatedHeader, [])] : []
     }
 
     private func send(
@@ -215,7 +225,8 @@ struct RecordFeeder {
         var text = isFirst ? try CSVReader.withoutByteOrderMark(bytes[...]) : bytes[...]
         if delimiter == Self.newline, text.last == 0x0d { text.removeLast() }
         guard case .lines(let line, _) = form else {
-            var parts = try RecordJSON.parts(of: Array(text))
+            var parts = try RecordJSON.parts(
+                of: Array(text), decoded: (encoder?.key != nil, encoder?.value != nil))
             if !form.hasPartition { parts.partition = nil }
             return parts
         }
@@ -227,9 +238,10 @@ struct RecordFeeder {
     private func send(_ parts: LineFormat.Parts, _ producer: Producer, _ run: inout Run)
         async throws
     {
-        let record = Record(
+        var record = Record(
             key: parts.key ?? key, value: parts.value, headers: parts.headers,
             timestamp: parts.timestamp)
+        try encoder?.encode(&record)
         let partition = parts.partition ?? partition
         run.summary.recordCount += 1
         if run.deliveries.count < Self.watchedMax {

@@ -18,7 +18,8 @@ struct CordwoodCommand: ParsableCommand {
         version: Version.number,
         subcommands: [
             DevCommand.self, ServeCommand.self, ProduceCommand.self, ConsumeCommand.self,
-            TopicCommand.self, GroupCommand.self, TransactionCommand.self, ClusterCommand.self,
+            TopicCommand.self, GroupCommand.self, TransactionCommand.self, SchemaCommand.self,
+            ClusterCommand.self,
             MembersCommand.self, ReadyCommand.self,
             ClientsCommand.self, TopCommand.self, TraceCommand.self,
             AclCommand.self, UserCommand.self, QuotaCommand.self,

@@ -40,6 +40,7 @@ enum DevCluster {
                 settings.listen.namedKafka[name] = listener
             }
             try move(&settings.listen.adminAddress, by: place)
+            try move(&settings.listen.schemasAddress, by: place)
             try move(&settings.listen.peersAddress, by: place)
             try move(&settings.gossip.bind, by: place)
             all.append(settings)
@@ -83,6 +84,7 @@ struct ClusterReadyMessage: Equatable {
         var gossip: ListenAddress?
         var peers: ListenAddress?
         var admin: ListenAddress?
+        var schemas: ListenAddress?
         var dataDirectory: String
     }
 
@@ -113,7 +115,8 @@ struct ClusterReadyMessage: Equatable {
     private var first: ReadyMessage {
         ReadyMessage(
             address: servers[0].address, kafka: servers[0].kafka, gossip: servers[0].gossip,
-            admin: servers[0].admin, dataDirectory: dataDirectory, hasTLS: hasTLS,
+            admin: servers[0].admin, schemas: servers[0].schemas, dataDirectory: dataDirectory,
+            hasTLS: hasTLS,
             certificates: certificates,
             hasClientFile: hasClientFile, time: time)
     }
@@ -133,6 +136,7 @@ struct ClusterReadyMessage: Equatable {
                                 .init("gossip", Self.text(server.gossip)),
                                 .init("peers", Self.text(server.peers)),
                                 .init("admin", Self.text(server.admin)),
+                                .init("schemas", Self.text(server.schemas)),
                                 .init("data_dir", .string(server.dataDirectory)),
                             ])
                         }))

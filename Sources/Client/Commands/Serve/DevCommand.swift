@@ -57,6 +57,7 @@ struct DevCommand: Verb {
         var defaults = Settings.development
         // The ready message reports success, so the log needs only warnings.
         defaults.log.level = .warning
+        defaults.listen.schemasAddress = ListenAddress(host: "127.0.0.1", port: 8081)
         if servers > 1 { defaults.gossip.profile = .local }
         var loader = SettingsLoader(
             flags: options.flags, environment: session.environment, defaults: defaults
@@ -72,7 +73,8 @@ struct DevCommand: Verb {
         try await NodeProcess.run(settings, in: session) { node in
             let ready = ReadyMessage(
                 address: node.grpcAddress, kafka: node.kafkaAddress, gossip: node.gossipAddress,
-                admin: node.adminAddress, dataDirectory: settings.dataDirectory,
+                admin: node.adminAddress, schemas: node.schemasAddress,
+                dataDirectory: settings.dataDirectory,
                 hasTLS: node.hasTLS,
                 certificates: certificates, hasClientFile: ClientFile.exists(in: session),
                 time: .now - session.began)
@@ -98,7 +100,7 @@ struct DevCommand: Verb {
                     return .init(
                         name: settings.nodeID, address: node.grpcAddress, kafka: node.kafkaAddress,
                         gossip: node.gossipAddress, peers: node.peersAddress,
-                        admin: node.adminAddress,
+                        admin: node.adminAddress, schemas: node.schemasAddress,
                         dataDirectory: settings.dataDirectory)
                 }, dataDirectory: settings.dataDirectory, hasTLS: nodes.allSatisfy(\.hasTLS),
                 certificates: certificates, hasClientFile: ClientFile.exists(in: session),
@@ -117,6 +119,7 @@ struct ReadyMessage: Equatable {
     var kafka: ListenAddress?
     var gossip: ListenAddress?
     var admin: ListenAddress?
+    var schemas: ListenAddress?
     var dataDirectory: String
     var hasTLS = false
     var certificates: DevCertificates?
@@ -137,9 +140,12 @@ struct ReadyMessage: Equatable {
             """
     }
 
-    /// The line with the console's address; empty without a console.
+    /// The line with the addresses of the console and the schema registry; empty without them.
     func console(_ style: Style) -> String {
-        admin.map { "  console \(style.bold("\(hasTLS ? "https" : "http")://\($0)"))\n" } ?? ""
+        let links = [("console", admin), ("schemas", schemas)].compactMap { name, address in
+            address.map { "\(name) \(style.bold("\(hasTLS ? "https" : "http")://\($0)"))" }
+        }
+        return links.isEmpty ? "" : "  \(links.joined(separator: "    "))\n"
     }
 
     /// Commands to try, for people.
@@ -167,6 +173,7 @@ struct ReadyMessage: Equatable {
             .init("kafka", kafka.map { .string("\($0)") } ?? .null),
             .init("gossip", gossip.map { .string("\($0)") } ?? .null),
             .init("admin", admin.map { .string("\($0)") } ?? .null),
+            .init("schemas", schemas.map { .string("\($0)") } ?? .null),
             .init("data_dir", .string(dataDirectory)),
             .init("ready_ms", .decimal(time.seconds * 1000)),
         ]

@@ -38,6 +38,15 @@ struct SettingOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
+            """
+            Listen address for the API of the schema registry (listen.schemas.address); port 0 \
+            selects a free port, none disables it.
+            """,
+            valueName: "host:port"))
+    var schemas: String?
+
+    @Option(
+        help: ArgumentHelp(
             "Gossip listen address (gossip.bind); port 0 selects a free port, none disables it.",
             valueName: "host:port"))
     var gossip: String?
@@ -71,6 +80,7 @@ struct SettingOptions: ParsableArguments {
         flags["listen.grpc.address"] = listen ?? flags["listen.grpc.address"]
         flags["listen.kafka.address"] = kafka ?? flags["listen.kafka.address"]
         flags["listen.admin.address"] = admin ?? flags["listen.admin.address"]
+        flags["listen.schemas.address"] = schemas ?? flags["listen.schemas.address"]
         flags["gossip.bind"] = gossip ?? flags["gossip.bind"]
         flags["listen.peers.address"] = peers ?? flags["listen.peers.address"]
         if !join.isEmpty { flags["gossip.seeds"] = join.joined(separator: ", ") }

@@ -21,6 +21,7 @@ final class ServerConnection: Sendable {
     let producers: Cordwood_V1_ProducerService.Client<Transport>
     let topics: Cordwood_V1_TopicService.Client<Transport>
     let groups: Cordwood_V1_GroupService.Client<Transport>
+    let schemas: Cordwood_V1_SchemaService.Client<Transport>
     let transactions: Cordwood_V1_TransactionService.Client<Transport>
     let members: Cordwood_V1_MemberService.Client<Transport>
     let cluster: Cordwood_V1_ClusterService.Client<Transport>
@@ -62,6 +63,7 @@ final class ServerConnection: Sendable {
         producers = Cordwood_V1_ProducerService.Client(wrapping: client)
         topics = Cordwood_V1_TopicService.Client(wrapping: client)
         groups = Cordwood_V1_GroupService.Client(wrapping: client)
+        schemas = Cordwood_V1_SchemaService.Client(wrapping: client)
         transactions = Cordwood_V1_TransactionService.Client(wrapping: client)
         members = Cordwood_V1_MemberService.Client(wrapping: client)
         cluster = Cordwood_V1_ClusterService.Client(wrapping: client)

@@ -17,7 +17,7 @@ extension ClusterEvent {
             [id]
         case .topic(let change): change.topic.map { [$0] } ?? []
         case .state(let state): state.topics.map(\.id)
-        case .producerIDsReserved, .server, .access, .group: []
+        case .producerIDsReserved, .server, .access, .group, .schema: []
         }
     }
 }

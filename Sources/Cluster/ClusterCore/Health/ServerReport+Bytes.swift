@@ -174,7 +174,7 @@ extension ByteReader {
         }
     }
 
-    fileprivate mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
+    mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
 
     fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {
         try list { reader throws(Malformed) in

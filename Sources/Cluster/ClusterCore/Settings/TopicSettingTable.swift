@@ -10,6 +10,8 @@ enum TopicSettingTable {
 
     static var rows: [TopicSettingDefinition] {
         effective + cleanup + timestamps + guarantees + ignored + constants
+            + validation("key", \.keySchemas.isEnabled, \.keySchemas.strategy)
+            + validation("value", \.valueSchemas.isEnabled, \.valueSchemas.strategy)
     }
 
     private static let effective: [Row] = [
@@ -210,6 +212,32 @@ enum TopicSettingTable {
     private static let majority = "a majority of the replicas has every acknowledged record"
     private static let replaced = "message.timestamp.before.max.ms and .after.max.ms replace it"
     private static let tiers = "all records are stored on local disk"
+
+    /// The settings of Confluent's broker for the schemas of keys or of values.
+    private static func validation(
+        _ side: String, _ isEnabled: any WritableKeyPath<TopicSettings, Bool> & Sendable,
+        _ strategy: any WritableKeyPath<TopicSettings, SchemaValidation.Strategy> & Sendable
+    ) -> [Row] {
+        [
+            Row(
+                "confluent.\(side).schema.validation", boolean,
+                .init(isEnabled, text: { "\($0)" }, value: { Bool($0) }), role: .compatibility,
+                kafka: .boolean, featureLevel: ClusterState.schemasLevel,
+                earlier: .words(["false"]),
+                isInKafka: false,
+                "Whether a batch is rejected if a \(side) is neither null nor names a registered schema."
+            ),
+            Row(
+                "confluent.\(side).subject.name.strategy",
+                .words(SchemaValidation.Strategy.allCases.map(\.rawValue)), .word(strategy),
+                role: .compatibility, kafka: .string, featureLevel: ClusterState.schemasLevel,
+                earlier: .words([SchemaValidation.Strategy.topic.rawValue]), isInKafka: false,
+                """
+                The subjects that validation accepts for a \(side): TOPIC-\(side), any that begins with \
+                TOPIC-, or any at all.
+                """),
+        ]
+    }
 
     /// A setting of compaction, of which earlier releases accept only the default.
     private static func compaction(

@@ -35,6 +35,8 @@ public struct ClusterReplay: Sendable {
     public private(set) var lacksEvents = false
     /// Whether no other replica can supply missing records, so that the later events apply without them.
     package var isOnlyCopy = false
+    /// The highest schema id that such missing records may have given.
+    package private(set) var schemaIDsLost: Int32 = 0
     /// Whether records were missing since the last snapshot.
     private var hasSkipped = false
     private let growthMin: Int
@@ -96,6 +98,8 @@ public struct ClusterReplay: Sendable {
             // Each missing event may have reserved producer ids, which are never issued twice.
             let reserved = min(offset - next, Int64(Int32.max)) * Int64(Self.producerIDBlockSize)
             state.producerIDsEnd += min(reserved, .max - state.producerIDsEnd)
+            let used = Int64(max(schemaIDsLost, state.registry.lastID))
+            schemaIDsLost = Int32(clamping: used + min(offset - next, Int64(Int32.max)))
         }
         (next, hasSkipped, lacksEvents) = (offset, true, !isOnlyCopy)
     }

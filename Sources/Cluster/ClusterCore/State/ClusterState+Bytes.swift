@@ -27,11 +27,12 @@ internal import Bytes
 ///          number of voters, or 0
 ///       …  from kind 52 on: for each server with a start, in the order above, its list of named listeners
 ///       …  from kind 53 on: list of consumer groups: text id, settings
+///       …  from kind 54 on: the schema registry, as in RegistryState
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...groupsKind
+    static let kinds = plainKind...schemasKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
@@ -43,9 +44,12 @@ extension ClusterState {
     private static let listenersKind: UInt8 = 52
     /// The kind with group settings, which releases before feature level 8 cannot read.
     private static let groupsKind: UInt8 = 53
+    /// The kind with schemas, which releases before feature level 10 cannot read.
+    private static let schemasKind: UInt8 = 54
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        if !registry.isPristine { return Self.schemasKind }
         if !groupConfigs.isEmpty { return Self.groupsKind }
         if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
             return Self.listenersKind
@@ -95,6 +99,7 @@ extension ClusterState {
             }
         }
         if kind >= Self.groupsKind { groupConfigs.append(to: &bytes) }
+        if kind >= Self.schemasKind { registry.append(to: &bytes) }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
@@ -136,6 +141,7 @@ extension ClusterState {
             }
         }
         if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
+        if kind >= Self.schemasKind { registry = try RegistryState(&reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 

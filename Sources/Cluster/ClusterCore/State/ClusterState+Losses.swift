@@ -36,6 +36,7 @@ extension ClusterState {
         lastServer = min(Self.serverNumberMax, lastServer + Self.serverGap)
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(Self.producerIDGap)
         if !isOver { producerIDsEnd = end }
+        if featureLevel >= Self.schemasLevel { registry.skipIDs() }
     }
 
     /// Returns the events that remove lost servers; none if the cluster has none of them.

@@ -39,8 +39,10 @@ extension ClusterState {
     /// The feature level from which topics limit timestamps, `cleanup.policy` has a default, and SCRAM
     /// salts have any length.
     package static let topicRulesLevel: UInt16 = 9
+    /// The feature level from which the state has a schema registry, and topics validate schemas.
+    package static let schemasLevel: UInt16 = 10
     /// The highest feature level that this release knows.
-    public static let knownLevel = topicRulesLevel
+    public static let knownLevel = schemasLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

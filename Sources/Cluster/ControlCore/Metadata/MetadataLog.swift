@@ -36,6 +36,9 @@ final class MetadataLog {
     /// Whether records were missing, so that the state waits for a snapshot.
     var lacksEvents: Bool { replay.lacksEvents }
 
+    /// The highest schema id that records may have given which a standalone server has lost.
+    var schemaIDsLost: Int32 { replay.schemaIDsLost }
+
     /// Whether this server is the controller, and has applied the events of all earlier ones.
     var isControlling: Bool { leadership.map { next >= $0.end } ?? false }
 

@@ -27,6 +27,7 @@ package final class ControlNode {
     package let moves: PartitionMoves
     package let throttles: ThrottleChanges
     package let groups: GroupChanges
+    package let schemas: SchemaChanges
     package let access: AccessChanges
     package let leaders: LeaderChanges
     package let stopping: StopGate
@@ -78,6 +79,7 @@ package final class ControlNode {
         moves = PartitionMoves(context, servers, gate)
         throttles = ThrottleChanges(context, proposals, gate)
         groups = GroupChanges(proposals, gate)
+        schemas = SchemaChanges(context, proposals, metadata, gate)
         access = AccessChanges(proposals, gate)
         stopping = StopGate(context)
         leaders = LeaderChanges(context, stopping)

@@ -27,12 +27,21 @@ extension Fault {
     /// The fault for records that break the rules of their topic; there is at least one.
     package init(_ violations: [RecordRules.Violation]) {
         let records = violations.map(RefusedRecord.init)
-        self.init(
-            .invalidBatch, records[0].reason,
-            hint: records[0].hasInvalidTimestamp
-                ? "Check the producer's clock, and the topic's message.timestamp.* settings."
-                : "Give each record a key.")
-        refusedRecords = records
+        let isFinal = violations.map { if case .undecidedSchema = $0 { false } else { true } }
+        guard let first = isFinal.firstIndex(of: true) else {
+            self.init(.unreachable, records[0].reason, hint: "Send the batch again.")
+            return
+        }
+        let hint =
+            switch violations[first] {
+            case .timestamp:
+                "Check the producer's clock, and the topic's message.timestamp.* settings."
+            case .missingKey: "Give each record a key."
+            case .foreignSchema, .undecidedSchema:
+                "Use a serializer of the schema registry, or `cordwood produce --schema`."
+            }
+        self.init(.invalidBatch, records[first].reason, hint: hint)
+        refusedRecords = zip(records, isFinal).filter(\.1).map(\.0)
     }
 
     /// The fault for a batch that does not follow its producer's last one.
@@ -104,6 +113,16 @@ extension RefusedRecord {
         case .missingKey(let index):
             self.init(
                 index: index, reason: BatchError.missingKey(at: index).description,
+                hasInvalidTimestamp: false)
+        case .foreignSchema(let tag, let side, let index):
+            let flaw = tag.map { "schema \($0), which is not registered for this topic" }
+            self.init(
+                index: index, reason: "the \(side) of record \(index) names \(flaw ?? "no schema")",
+                hasInvalidTimestamp: false)
+        case .undecidedSchema(_, let side, let index):
+            self.init(
+                index: index,
+                reason: "the server is looking up the schema of the \(side) of record \(index)",
                 hasInvalidTimestamp: false)
         case .timestamp(let time, let index, let valid):
             let limit =

@@ -19,7 +19,9 @@ struct RecordRoutes: Sendable {
     private static let pause = Duration.seconds(15)
 
     let services: ServiceCalls
-    let memory: ServerMemory
+    let broker: GuardedBroker
+
+    private var memory: ServerMemory { broker.memory }
 
     /// A message, which counts in ``ServerMemory/httpBudgets`` until its text is written.
     private struct Event {
@@ -37,7 +39,10 @@ struct RecordRoutes: Sendable {
     /// Reads at most `limit` records of a partition from a position on, and fewer if they are large.
     func page(_ request: Request, _ context: AdminContext) async throws -> Response {
         let query = try Query(
-            request, allowed: ["partition", "offset", "timestamp_ms", "last", "limit", "isolation"])
+            request,
+            allowed: [
+                "partition", "offset", "timestamp_ms", "last", "limit", "isolation", "decode",
+            ])
         let isolation = try query.isolation()
         let limit = Int(try query.number("limit") ?? Int64(Self.limitDefault))
         guard (1...Self.limitMax).contains(limit) else {
@@ -84,7 +89,15 @@ struct RecordRoutes: Sendable {
             // No records from there on; the bounds tell where there are some.
             page = try await end(of: position, isolation, for: context.caller)
         }
-        return .json(try MessageJSON.text(of: page))
+        return .json(try await decoder(query, context).text(of: page))
+    }
+
+    private func decoder(_ query: Query, _ context: AdminContext) throws(Fault) -> DecodedRecords {
+        guard let decodes = Bool(query.text("decode") ?? "false") else {
+            throw Fault(.invalidArgument, "decode must be true or false")
+        }
+        return DecodedRecords(
+            schemas: decodes ? broker.scope(of: context.caller, request: "decode").schemas : nil)
     }
 
     /// A page without records, with the bounds of the partition.
@@ -135,7 +148,8 @@ struct RecordRoutes: Sendable {
     /// The id of an event has the next offset of every partition, so that a browser goes on where its
     /// connection broke. A slow client slows the reading down: nothing is left out.
     func tail(_ request: Request, _ context: AdminContext) async throws -> Response {
-        let query = try Query(request, allowed: ["partition", "from", "isolation"])
+        let query = try Query(request, allowed: ["partition", "from", "isolation", "decode"])
+        let decoder = try decoder(query, context)
         let isolation = try query.isolation()
         let start = request.headers[.lastEventID] ?? query.text("from")
         let offsets = try await offsets(
@@ -180,7 +194,7 @@ struct RecordRoutes: Sendable {
                     var offsets = offsets
                     do {
                         for try await event in events {
-                            try await writer.write(Self.text(of: event?.message, &offsets))
+                            try await writer.write(Self.text(of: event?.message, &offsets, decoder))
                             withExtendedLifetime(event) {}
                         }
                     } catch let error as RPCError {
@@ -210,13 +224,14 @@ struct RecordRoutes: Sendable {
     }
 
     private static func text(
-        of event: Cordwood_V1_ConsumeResponse?, _ offsets: inout [Int32: Int64]
-    ) throws -> ByteBuffer {
+        of event: Cordwood_V1_ConsumeResponse?, _ offsets: inout [Int32: Int64],
+        _ decoder: DecodedRecords
+    ) async throws -> ByteBuffer {
         guard let event else { return ByteBuffer(string: ":\n\n") }
         offsets[event.partition.partition] = event.nextOffset
         let id = offsets.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         var text = ByteBuffer(string: "id: \(id.joined(separator: ","))\ndata: ")
-        text.writeBytes(try MessageJSON.text(of: event))
+        text.writeBytes(try await decoder.text(of: event))
         text.writeString("\n\n")
         return text
     }

@@ -9,12 +9,14 @@ extension Route {
     private typealias Groups = Cordwood_V1_GroupService.Method
     private typealias Logs = Cordwood_V1_LogService.Method
     private typealias Members = Cordwood_V1_MemberService.Method
+    private typealias Schemas = Cordwood_V1_SchemaService.Method
     private typealias Telemetry = Cordwood_V1_TelemetryService.Method
     private typealias Topics = Cordwood_V1_TopicService.Method
     private typealias Transactions = Cordwood_V1_TransactionService.Method
 
     /// The paths below `/api/v1` that are methods of the gRPC services.
-    static let all: [Route] = cluster + topics + groups + transactions + access + telemetry
+    static let all: [Route] =
+        cluster + topics + groups + transactions + schemas + access + telemetry
 
     private static let cluster: [Route] = [
         Route(
@@ -96,6 +98,18 @@ extension Route {
         Route(
             .post, "/transactions/{id}/abort", Transactions.AbortTransaction.descriptor,
             Transactions.AbortTransaction.Input.self, Transactions.AbortTransaction.Output.self),
+    ]
+
+    private static let schemas: [Route] = [
+        Route(
+            .get, "/subjects", Schemas.ListSubjects.descriptor, Schemas.ListSubjects.Input.self,
+            Schemas.ListSubjects.Output.self),
+        Route(
+            .get, "/subjects/{subject}", Schemas.DescribeSubject.descriptor,
+            Schemas.DescribeSubject.Input.self, Schemas.DescribeSubject.Output.self),
+        Route(
+            .get, "/subjects/{subject}/versions/{version}", Schemas.GetSchema.descriptor,
+            Schemas.GetSchema.Input.self, Schemas.GetSchema.Output.self),
     ]
 
     private static let access: [Route] = [

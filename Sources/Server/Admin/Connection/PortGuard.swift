@@ -69,12 +69,12 @@ struct PortGuard: RouterMiddleware {
         }
     }
 
-    private static func name(in host: String) -> String {
+    static func name(in host: String) -> String {
         String(host.prefix { $0 != ":" }).lowercased()
     }
 
     /// Whether a browser cannot have got here through a name that somebody else has given out.
-    private static func isAddress(_ host: String) -> Bool {
+    static func isAddress(_ host: String) -> Bool {
         if name(in: host) == "localhost" { return true }
         if host.first == "[", let end = host.firstIndex(of: "]") {
             return

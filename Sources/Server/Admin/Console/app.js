@@ -9,6 +9,7 @@ import { topics } from "./topics.js";
 import { topic } from "./topic.js";
 import { groups } from "./groups.js";
 import { group } from "./group.js";
+import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
@@ -19,6 +20,7 @@ const PAGES = {
   "": [overview],
   topics: [topics, topic],
   groups: [groups, group],
+  schemas: [schemas, subject],
   clients: [clients],
   servers: [servers],
   access: [access],

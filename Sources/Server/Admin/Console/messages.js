@@ -28,7 +28,8 @@ class Kept {
   }
 
   #size(records) {
-    return records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0) + 100, 0);
+    return records.flatMap(({ key, value, decoded }) => [key, value, decoded?.key?.json, decoded?.value?.json])
+      .reduce((sum, text) => sum + (text?.length ?? 0), 100 * records.length);
   }
 
   add(records) {
@@ -307,7 +308,7 @@ class Messages {
   listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
     const source = new EventSource(
-      `/api/v1/topics/${part(this.topic)}/tail?${chosen}from=${part(this.reader.position)}`,
+      `/api/v1/topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`,
     );
     this.source = source;
     source.addEventListener("message", (event) => this.receive(JSON.parse(event.data)));

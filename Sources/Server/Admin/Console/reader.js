@@ -6,6 +6,11 @@ import { part } from "./dom.js";
 
 const REQUEST_MAX = 1000;
 
+/** Gives each record its partition, and its key and value as the server has decoded them. */
+function complete(records, partition, decoded = []) {
+  records.forEach((record, index) => Object.assign(record, { partition, decoded: decoded[index] }));
+}
+
 /** Where a partition was read from and to: `first` is the first offset that was read, `next` the one after the last. */
 export class Reader {
   constructor(topic, partitions, signal) {
@@ -33,14 +38,14 @@ export class Reader {
 
   async #ask(partition, query, limit) {
     const answer = await ask(
-      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&${query}`,
+      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&${query}`,
       {
         signal: this.signal,
       },
     );
     const place = this.places.get(partition);
     place.end = answer.high_watermark;
-    for (const record of answer.records) record.partition = partition;
+    complete(answer.records, partition, answer.decoded);
     return answer;
   }
 
@@ -110,13 +115,13 @@ export class Reader {
   }
 
   /** Takes in records that the server sent by itself. Returns those that are new. */
-  receive({ partition: { partition }, records, next_offset: next, high_watermark: end }) {
+  receive({ partition: { partition }, records, decoded, next_offset: next, high_watermark: end }) {
+    complete(records, partition, decoded);
     let place = this.places.get(partition);
     if (!place) {
       this.places.set(partition, place = { first: records[0]?.offset ?? next, next: -1, start: 0, end });
     }
     const fresh = records.filter((record) => record.offset >= place.next);
-    for (const record of fresh) record.partition = partition;
     place.next = Math.max(place.next, next);
     place.end = end;
     return fresh;

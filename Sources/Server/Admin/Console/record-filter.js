@@ -7,13 +7,23 @@ import { decode, lenient } from "./encoding.js";
 /**
  * A record as the API returns it, with bytes in base64.
  * @typedef {{partition: number, offset: number, timestamp_ms?: number, key?: string, value?: string,
- *   headers: {name: string, value?: string}[]}} LogRecord
+ *   headers: {name: string, value?: string}[], decoded?: Record<string, {json?: string}>}} LogRecord
  */
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** @param {string | undefined} base64 */
 const texts = (base64) => (base64 === undefined ? [] : [lenient.decode(decode(base64))]);
+
+/**
+ * A key or a value as its schema decodes it, or else as text.
+ * @param {LogRecord} record
+ * @param {"key" | "value"} side
+ */
+function content(record, side) {
+  const decoded = record.decoded?.[side]?.json;
+  return decoded === undefined ? texts(record[side]) : [decoded.replace(/^"(.*)"$/s, "$1")];
+}
 
 /**
  * The scalars at or below a dotted path. An array is indexed by a number, or else searched as a whole.
@@ -49,15 +59,15 @@ function jsonField(source, path) {
 
 /** @type {Record<string, (record: LogRecord, name: string) => string[]>} */
 const CANDIDATES = {
-  all: ({ key, value, headers }) => [
-    ...texts(key),
-    ...texts(value),
-    ...headers.flatMap((header) => [header.name, ...texts(header.value)]),
+  all: (record) => [
+    ...content(record, "key"),
+    ...content(record, "value"),
+    ...record.headers.flatMap((header) => [header.name, ...texts(header.value)]),
   ],
-  key: ({ key }) => texts(key),
+  key: (record) => content(record, "key"),
   header: ({ headers }, name) =>
     headers.filter((header) => !name || header.name === name).flatMap(({ value }) => texts(value ?? "")),
-  json: ({ value }, path) => texts(value).flatMap((source) => jsonField(source, path)),
+  json: (record, path) => content(record, "value").flatMap((source) => jsonField(source, path)),
 };
 
 /** The controls of a filter, and its test. */

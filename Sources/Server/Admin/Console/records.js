@@ -38,7 +38,7 @@ function preview(base64) {
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\],]|[^\s"{}[\],:]+/g;
 
 /** JSON in lines, from its own text: numbers keep all their digits. */
-function json(source) {
+export function json(source) {
   const nodes = [];
   let depth = 0, last = "";
   const next = (step = 0) => {
@@ -79,12 +79,15 @@ function isJSON(found) {
   }
 }
 
-/** Some bytes, with a choice of how to read them. */
-function reading(label, base64, absent) {
+/** Some bytes, with a choice of how to read them. `decoded` is their JSON by a schema, or the reason against it. */
+function reading(label, base64, absent, decoded) {
   if (base64 === undefined) return h("section", h("h3", label), h("p.none", absent));
   const content = decode(base64), found = text(content);
   const views = {
     ...(isJSON(found) && content.length < SHOWN_BYTES && { JSON: () => json(found) }),
+    ...(decoded?.json !== undefined && {
+      JSON: () => (decoded.json.length < SHOWN_BYTES ? json(decoded.json) : [decoded.json.slice(0, SHOWN_BYTES)]),
+    }),
     Text: () => [lenient.decode(content.subarray(0, SHOWN_BYTES))],
     Hex: () => [dump(content)],
   };
@@ -97,16 +100,18 @@ function reading(label, base64, absent) {
     pre.replaceChildren();
     for (const node of views[name]()) pre.append(node);
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
-    say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
+    const size = name === "JSON" ? decoded?.json?.length ?? 0 : content.length;
+    say(rest, size > limit ? `Showing the first ${bytes(limit)} of ${bytes(size)}.` : "");
   };
   show(views.JSON ? "JSON" : found === undefined ? "Hex" : "Text");
   return h(
     "section",
-    h("h3", label, h("small", bytes(content.length))),
+    h("h3", label, h("small", bytes(content.length), decoded && `, schema ${decoded.schema}`)),
+    decoded?.error && h("p.none", `Not decoded: ${decoded.error}`),
     h(
       "div.views",
       buttons,
-      copyButton(() => found ?? hex(content), `Copy the ${label.toLowerCase()}`),
+      copyButton(() => decoded?.json ?? found ?? hex(content), `Copy the ${label.toLowerCase()}`),
     ),
     pre,
     rest,
@@ -131,8 +136,13 @@ export function details(record, close) {
       `Partition ${record.partition}, `,
       record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
-    reading("Value", record.value, "Null (tombstone). In a compacted topic, this deletes the key."),
-    reading("Key", record.key, "Null."),
+    reading(
+      "Value",
+      record.value,
+      "Null (tombstone). In a compacted topic, this deletes the key.",
+      record.decoded?.value,
+    ),
+    reading("Key", record.key, "Null.", record.decoded?.key),
     h(
       "section",
       h("h3", "Headers"),
@@ -259,8 +269,9 @@ export class RecordList {
     say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
     say(partition, record.partition);
     say(offset, record.offset);
-    for (const [cell, content] of [[key, record.key], [value, record.value]]) {
-      const { words, kind } = preview(content);
+    for (const [side, cell] of Object.entries({ key, value })) {
+      const decoded = record.decoded?.[side]?.json?.slice(0, PREVIEW_BYTES);
+      const { words, kind } = decoded ? { words: decoded, kind: "text" } : preview(record[side]);
       say(cell, words);
       cell.dataset.kind = kind;
     }

@@ -297,7 +297,7 @@ export function follow(part, seconds, signal, path, show) {
 """#),
         ConsoleFile(
             path: "/console/app.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""429e43b514120e31""#,
+            etag: #""3ee0dfd44d8d5dc7""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The frame of the console: finds the page for the address, and says if the server does not answer.
@@ -310,6 +310,7 @@ import { topics } from "./topics.js";
 import { topic } from "./topic.js";
 import { groups } from "./groups.js";
 import { group } from "./group.js";
+import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
@@ -320,6 +321,7 @@ const PAGES = {
   "": [overview],
   topics: [topics, topic],
   groups: [groups, group],
+  schemas: [schemas, subject],
   clients: [clients],
   servers: [servers],
   access: [access],
@@ -738,7 +740,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""848c3f880a4f78e3""#,
+            etag: #""baa5fdc885fd10f5""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -1024,6 +1026,10 @@ aside dt { color: var(--soft); }
 .views button { padding: 1px 9px; font-size: 13px; background: none; }
 .views button[aria-pressed=true] { background: var(--in-pale); border-color: transparent; }
 .views .quiet { margin-left: auto; }
+pre.schema { margin: 0; padding: 12px 0; overflow: auto; background: var(--raised); border: 1px solid var(--line); border-radius: 5px; }
+pre.schema > * { display: block; padding: 0 12px; white-space: pre-wrap; overflow-wrap: anywhere; text-decoration: none; }
+pre.schema ins { background: var(--in-pale); }
+pre.schema del { background: var(--bad-pale); }
 pre .name { color: var(--out); }
 pre .string { color: var(--in); }
 pre .number { color: var(--most); }
@@ -1094,8 +1100,8 @@ marker.away path { fill: var(--bad); }
 
 @media (max-width: 640px) {
   header { flex-wrap: wrap; gap: 0; height: auto; padding: 9px 16px 0; }
-  header nav { order: 3; width: 100%; gap: 0; justify-content: space-between; height: 38px; margin: 0 -2px; }
-  header nav a { padding: 0 2px; font-size: 12.5px; }
+  header nav { order: 3; width: 100%; gap: 0; justify-content: space-between; height: 38px; margin: 0 -1px; overflow: auto hidden; }
+  header nav a { padding: 0 1px; font-size: 11.5px; }
   #connection { top: 78px; padding: 8px 16px; }
   main { padding: 22px 16px 60px; }
   h1 { font-size: 25px; }
@@ -1193,6 +1199,54 @@ export function showFacts(list, values) {
   const items = Object.entries(values).filter(([, value]) => value !== undefined)
     .map(([label, value]) => h("div", h("dt", label), h("dd", value)));
   if (items.map((item) => item.textContent).join("") !== list.textContent) list.replaceChildren(...items);
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/difference.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""77adf528ba747223""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The differences between two texts, line by line.
+
+/** Above this size of the table, all lines between the common beginning and end count as replaced. */
+const CELLS_MAX = 4_000_000;
+
+/** @typedef {{sign: "+" | "-" | " ", line: string}} Change */
+
+/**
+ * The lines of both texts, by their longest common subsequence.
+ * @param {string[]} before
+ * @param {string[]} after
+ * @returns {Change[]}
+ */
+export function difference(before, after) {
+  let start = 0, end = 0;
+  const shorter = Math.min(before.length, after.length);
+  while (start < shorter && before[start] === after[start]) start += 1;
+  while (end < shorter - start && before.at(-1 - end) === after.at(-1 - end)) end += 1;
+  const old = before.slice(start, before.length - end), fresh = after.slice(start, after.length - end);
+  const width = fresh.length + 1, fits = (old.length + 1) * width <= CELLS_MAX;
+  // The length of the common subsequence of the lines from each pair of places on.
+  const common = new Uint16Array(fits ? (old.length + 1) * width : 0);
+  for (let row = fits ? old.length - 1 : -1; row >= 0; row -= 1) {
+    for (let column = fresh.length - 1, at = row * width + column; column >= 0; column -= 1, at -= 1) {
+      common[at] = old[row] === fresh[column] ? common[at + width + 1] + 1 : Math.max(common[at + width], common[at + 1]);
+    }
+  }
+  /** @type {(line: string) => Change} */
+  const kept = (line) => ({ sign: " ", line });
+  const changes = after.slice(0, start).map(kept);
+  for (let row = 0, column = 0; row < old.length || column < fresh.length;) {
+    const at = row * width + column;
+    if (fits && old[row] === fresh[column]) {
+      changes.push(kept(old[row++]));
+      column += 1;
+    } else if (row < old.length && (!fits || column === fresh.length || common[at + width] >= common[at + 1])) {
+      changes.push({ sign: "-", line: old[row++] });
+    } else changes.push({ sign: "+", line: fresh[column++] });
+  }
+  return changes.concat(after.slice(after.length - end).map(kept));
 }
 
 """#),
@@ -2335,7 +2389,7 @@ export function groups(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/", contentType: "text/html; charset=utf-8",
-            etag: #""1dd4b9fbefb88c62""#,
+            etag: #""f46bbdce5f17f80d""#,
             content: #"""
 <!doctype html>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
@@ -2363,6 +2417,7 @@ Cordwood</a>
 <a href="#/">Overview</a>
 <a href="#/topics">Topics</a>
 <a href="#/groups">Groups</a>
+<a href="#/schemas">Schemas</a>
 <a href="#/clients">Clients</a>
 <a href="#/servers">Servers</a>
 <a href="#/access">Access</a>
@@ -2377,7 +2432,7 @@ Cordwood</a>
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""69050d2875b5ab01""#,
+            etag: #""b0378f16a8c86700""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
@@ -2409,7 +2464,8 @@ class Kept {
   }
 
   #size(records) {
-    return records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0) + 100, 0);
+    return records.flatMap(({ key, value, decoded }) => [key, value, decoded?.key?.json, decoded?.value?.json])
+      .reduce((sum, text) => sum + (text?.length ?? 0), 100 * records.length);
   }
 
   add(records) {
@@ -2688,7 +2744,7 @@ class Messages {
   listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
     const source = new EventSource(
-      `/api/v1/topics/${part(this.topic)}/tail?${chosen}from=${part(this.reader.position)}`,
+      `/api/v1/topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`,
     );
     this.source = source;
     source.addEventListener("message", (event) => this.receive(JSON.parse(event.data)));
@@ -3447,7 +3503,7 @@ export function quotas(signal) {
 """#),
         ConsoleFile(
             path: "/console/reader.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""38c784d85e1ca946""#,
+            etag: #""340459747755b191""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Reads records of one or several partitions, in both directions.
@@ -3456,6 +3512,11 @@ import { ask } from "./api.js";
 import { part } from "./dom.js";
 
 const REQUEST_MAX = 1000;
+
+/** Gives each record its partition, and its key and value as the server has decoded them. */
+function complete(records, partition, decoded = []) {
+  records.forEach((record, index) => Object.assign(record, { partition, decoded: decoded[index] }));
+}
 
 /** Where a partition was read from and to: `first` is the first offset that was read, `next` the one after the last. */
 export class Reader {
@@ -3484,14 +3545,14 @@ export class Reader {
 
   async #ask(partition, query, limit) {
     const answer = await ask(
-      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&${query}`,
+      `topics/${part(this.topic)}/records?partition=${partition}&limit=${limit}&decode=true&${query}`,
       {
         signal: this.signal,
       },
     );
     const place = this.places.get(partition);
     place.end = answer.high_watermark;
-    for (const record of answer.records) record.partition = partition;
+    complete(answer.records, partition, answer.decoded);
     return answer;
   }
 
@@ -3561,13 +3622,13 @@ export class Reader {
   }
 
   /** Takes in records that the server sent by itself. Returns those that are new. */
-  receive({ partition: { partition }, records, next_offset: next, high_watermark: end }) {
+  receive({ partition: { partition }, records, decoded, next_offset: next, high_watermark: end }) {
+    complete(records, partition, decoded);
     let place = this.places.get(partition);
     if (!place) {
       this.places.set(partition, place = { first: records[0]?.offset ?? next, next: -1, start: 0, end });
     }
     const fresh = records.filter((record) => record.offset >= place.next);
-    for (const record of fresh) record.partition = partition;
     place.next = Math.max(place.next, next);
     place.end = end;
     return fresh;
@@ -3591,7 +3652,7 @@ export class Reader {
 """#),
         ConsoleFile(
             path: "/console/record-filter.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""02c978b08791394b""#,
+            etag: #""99c7bba19d09fdda""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Filters records by key, header or JSON field.
@@ -3602,13 +3663,23 @@ import { decode, lenient } from "./encoding.js";
 /**
  * A record as the API returns it, with bytes in base64.
  * @typedef {{partition: number, offset: number, timestamp_ms?: number, key?: string, value?: string,
- *   headers: {name: string, value?: string}[]}} LogRecord
+ *   headers: {name: string, value?: string}[], decoded?: Record<string, {json?: string}>}} LogRecord
  */
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** @param {string | undefined} base64 */
 const texts = (base64) => (base64 === undefined ? [] : [lenient.decode(decode(base64))]);
+
+/**
+ * A key or a value as its schema decodes it, or else as text.
+ * @param {LogRecord} record
+ * @param {"key" | "value"} side
+ */
+function content(record, side) {
+  const decoded = record.decoded?.[side]?.json;
+  return decoded === undefined ? texts(record[side]) : [decoded.replace(/^"(.*)"$/s, "$1")];
+}
 
 /**
  * The scalars at or below a dotted path. An array is indexed by a number, or else searched as a whole.
@@ -3644,15 +3715,15 @@ function jsonField(source, path) {
 
 /** @type {Record<string, (record: LogRecord, name: string) => string[]>} */
 const CANDIDATES = {
-  all: ({ key, value, headers }) => [
-    ...texts(key),
-    ...texts(value),
-    ...headers.flatMap((header) => [header.name, ...texts(header.value)]),
+  all: (record) => [
+    ...content(record, "key"),
+    ...content(record, "value"),
+    ...record.headers.flatMap((header) => [header.name, ...texts(header.value)]),
   ],
-  key: ({ key }) => texts(key),
+  key: (record) => content(record, "key"),
   header: ({ headers }, name) =>
     headers.filter((header) => !name || header.name === name).flatMap(({ value }) => texts(value ?? "")),
-  json: ({ value }, path) => texts(value).flatMap((source) => jsonField(source, path)),
+  json: (record, path) => content(record, "value").flatMap((source) => jsonField(source, path)),
 };
 
 /** The controls of a filter, and its test. */
@@ -3724,7 +3795,7 @@ export class RecordFilter {
 """#),
         ConsoleFile(
             path: "/console/records.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""fe7e075008bade94""#,
+            etag: #""546dda02a3ba3d25""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
@@ -3766,7 +3837,7 @@ function preview(base64) {
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\],]|[^\s"{}[\],:]+/g;
 
 /** JSON in lines, from its own text: numbers keep all their digits. */
-function json(source) {
+export function json(source) {
   const nodes = [];
   let depth = 0, last = "";
   const next = (step = 0) => {
@@ -3807,12 +3878,15 @@ function isJSON(found) {
   }
 }
 
-/** Some bytes, with a choice of how to read them. */
-function reading(label, base64, absent) {
+/** Some bytes, with a choice of how to read them. `decoded` is their JSON by a schema, or the reason against it. */
+function reading(label, base64, absent, decoded) {
   if (base64 === undefined) return h("section", h("h3", label), h("p.none", absent));
   const content = decode(base64), found = text(content);
   const views = {
     ...(isJSON(found) && content.length < SHOWN_BYTES && { JSON: () => json(found) }),
+    ...(decoded?.json !== undefined && {
+      JSON: () => (decoded.json.length < SHOWN_BYTES ? json(decoded.json) : [decoded.json.slice(0, SHOWN_BYTES)]),
+    }),
     Text: () => [lenient.decode(content.subarray(0, SHOWN_BYTES))],
     Hex: () => [dump(content)],
   };
@@ -3825,16 +3899,18 @@ function reading(label, base64, absent) {
     pre.replaceChildren();
     for (const node of views[name]()) pre.append(node);
     const limit = name === "Hex" ? HEX_BYTES : SHOWN_BYTES;
-    say(rest, content.length > limit ? `Showing the first ${bytes(limit)} of ${bytes(content.length)}.` : "");
+    const size = name === "JSON" ? decoded?.json?.length ?? 0 : content.length;
+    say(rest, size > limit ? `Showing the first ${bytes(limit)} of ${bytes(size)}.` : "");
   };
   show(views.JSON ? "JSON" : found === undefined ? "Hex" : "Text");
   return h(
     "section",
-    h("h3", label, h("small", bytes(content.length))),
+    h("h3", label, h("small", bytes(content.length), decoded && `, schema ${decoded.schema}`)),
+    decoded?.error && h("p.none", `Not decoded: ${decoded.error}`),
     h(
       "div.views",
       buttons,
-      copyButton(() => found ?? hex(content), `Copy the ${label.toLowerCase()}`),
+      copyButton(() => decoded?.json ?? found ?? hex(content), `Copy the ${label.toLowerCase()}`),
     ),
     pre,
     rest,
@@ -3859,8 +3935,13 @@ export function details(record, close) {
       `Partition ${record.partition}, `,
       record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
-    reading("Value", record.value, "Null (tombstone). In a compacted topic, this deletes the key."),
-    reading("Key", record.key, "Null."),
+    reading(
+      "Value",
+      record.value,
+      "Null (tombstone). In a compacted topic, this deletes the key.",
+      record.decoded?.value,
+    ),
+    reading("Key", record.key, "Null.", record.decoded?.key),
     h(
       "section",
       h("h3", "Headers"),
@@ -3987,8 +4068,9 @@ export class RecordList {
     say(at, record.timestamp_ms === undefined ? "–" : time(record.timestamp_ms).slice(5));
     say(partition, record.partition);
     say(offset, record.offset);
-    for (const [cell, content] of [[key, record.key], [value, record.value]]) {
-      const { words, kind } = preview(content);
+    for (const [side, cell] of Object.entries({ key, value })) {
+      const decoded = record.decoded?.[side]?.json?.slice(0, PREVIEW_BYTES);
+      const { words, kind } = decoded ? { words: decoded, kind: "text" } : preview(record[side]);
       say(cell, words);
       cell.dataset.kind = kind;
     }
@@ -4511,6 +4593,178 @@ export function accessCheck() {
   content.say("Shows which rule decides a request.");
   content.body.append(h("form.tester", { onsubmit }, nodes, h("button", { type: "submit" }, "Check")), result);
   return content.node;
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/schemas.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""034a004415b127ed""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The subjects of the schema registry, their versions, and the differences between two of them.
+
+import { ask, poll } from "./api.js";
+import { difference } from "./difference.js";
+import { number } from "./format.js";
+import { h, keepInAddress, Part, part, Rows, say, searchField, select, table } from "./dom.js";
+import { json } from "./records.js";
+
+/**
+ * @typedef {{version: number, id: number, type: string, deleted: boolean}} Version
+ * @typedef {{name: string, versions: Version[], level: string, mode: string}} Subject
+ * @typedef {{type: string, text: string, id: number,
+ *   references: {name: string, subject: string, version: number}[]}} Schema
+ */
+
+/** @type {Record<string, string>} */
+const TYPES = { AVRO: "Avro", JSON: "JSON Schema", PROTOBUF: "Protobuf" };
+
+/**
+ * @param {string} name
+ * @param {string} [query]
+ */
+const address = (name, query) => `#/schemas/${part(name)}${query ? `?${query}` : ""}`;
+
+/**
+ * @param {AbortSignal} signal
+ * @returns {Promise<Subject[]>}
+ */
+async function allSubjects(signal) {
+  /** @type {Subject[]} */
+  const all = [];
+  for (let page = { subjects: [], has_more: true }; page.has_more; all.push(...page.subjects)) {
+    page = await ask(`subjects?after=${part(all.at(-1)?.name ?? "")}`, { signal });
+  }
+  return all;
+}
+
+/**
+ * The page with all subjects.
+ * @param {HTMLElement} view
+ * @param {{signal: AbortSignal}} options
+ */
+export function schemas(view, { signal }) {
+  const content = new Part("Schemas", { class: "page" });
+  content.heading.replaceWith(h("h1", "Schemas"));
+  const search = searchField("Search subjects");
+  const list = table(
+    "Subjects",
+    h("th", "Subject"),
+    h("th", "Type"),
+    h("th.number", "Version"),
+    h("th.number.extra", "Id"),
+    h("th.extra", "Compatibility"),
+  );
+  const rows = new Rows(list.body, {
+    /** @param {Subject} subject */
+    key: ({ name }) => name,
+    /** @param {Subject} subject */
+    make: ({ name }) =>
+      h(
+        "tr",
+        h("th", { scope: "row" }, h("a", { href: address(name) }, name)),
+        ["td", "td.number", "td.number.extra", "td.extra"].map((cell) => h(cell)),
+      ),
+    /** @type {(...given: any[]) => void} */
+    change: (/** @type {HTMLTableRowElement} */ row, /** @type {Subject} */ { versions: [latest], level }) =>
+      [TYPES[latest.type], latest.version, latest.id, level].forEach((text, at) => say(row.cells[at + 1], text)),
+  });
+  /** @type {Subject[]} */
+  let all = [];
+  const show = () => {
+    const found = all.filter(({ name }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
+    rows.show(found);
+    list.node.hidden = found.length === 0;
+    content.say(all.length ? `${number(found.length, "subject")}.` : "No schemas. Add one with: cordwood schema add");
+  };
+  search.addEventListener("input", show);
+  list.node.hidden = true;
+  content.body.append(h("div.tools", search), list.node, rows.more);
+  view.append(content.node);
+  poll(content, 10, signal, async () => {
+    all = await allSubjects(signal);
+    show();
+  });
+  return "Schemas";
+}
+
+/** @param {Schema} schema */
+const lines = ({ type, text }) =>
+  (type === "PROTOBUF" ? text : json(text).map((node) => node.textContent ?? node).join("")).trimEnd().split("\n");
+
+/**
+ * A schema, with the lines marked that differ from an earlier one.
+ * @param {Schema} schema
+ * @param {Schema} earlier
+ */
+function source(schema, earlier) {
+  const pre = h("pre.schema", { tabindex: 0, "aria-label": "Schema" });
+  for (const { sign, line } of difference(lines(earlier), lines(schema))) {
+    pre.append(h({ "+": "ins", "-": "del", " ": "span" }[sign], `${sign} ${line}\n`));
+  }
+  const links = schema.references.map(({ name, subject, version }) =>
+    h("li", `${name}: `, h("a", { href: address(subject, `version=${version}`) }, `${subject}, version ${version}`))
+  );
+  return links.length ? [pre, h("h2", "References"), h("ul", links)] : [pre];
+}
+
+/**
+ * The page of one subject.
+ * @param {HTMLElement} view
+ * @param {{signal: AbortSignal, name: string, query: URLSearchParams}} options
+ */
+export function subject(view, { signal, name, query }) {
+  const content = new Part(name, { class: "page" });
+  content.heading.replaceWith(h("h1", name));
+  const tools = h("div.tools"), text = h("div");
+  content.body.append(tools, text);
+  view.append(content.node);
+  let version = query.get("version"), base = query.get("compare"), shown = "";
+  /** @param {string} wanted */
+  const read = async (wanted) => (await ask(`subjects/${part(name)}/versions/${wanted}`, { signal })).schema;
+  const refresh = poll(content, 10, signal, async () => {
+    /** @type {{subject: Subject}} */
+    const { subject: { versions, level, mode } } = await ask(`subjects/${part(name)}`, { signal });
+    const names = Object.fromEntries(
+      versions.map((own) => [own.version, `Version ${own.version}, id ${own.id}${own.deleted ? ", deleted" : ""}`]),
+    );
+    const numbers = Object.keys(names);
+    const chosen = version && numbers.includes(version) ? version : numbers.at(-1);
+    if (!chosen) {
+      content.say("This subject has no versions.");
+      content.body.hidden = true;
+      return;
+    }
+    const other = base === "" || base && numbers.includes(base) ? base : numbers[numbers.indexOf(chosen) - 1] ?? "";
+    const state = JSON.stringify([names, chosen, other]);
+    if (state !== shown) {
+      const [schema, earlier] = await Promise.all([read(chosen), read(other || chosen)]);
+      text.replaceChildren(...source(schema, earlier));
+      if (!tools.contains(document.activeElement) || !shown.startsWith(`[${JSON.stringify(names)}`)) {
+        tools.replaceChildren(...controls(names));
+      }
+      [tools.children[0].value, tools.children[1].value] = [chosen, other];
+      shown = state;
+    }
+    const remark = mode === "READWRITE" ? "" : `, in ${mode} mode`;
+    content.say(`${TYPES[versions[numbers.indexOf(chosen)].type]}, ${number(numbers.length, "version")}, compatibility ${level}${remark}.`);
+  });
+  /** @param {Record<string, string>} names */
+  function controls(names) {
+    const earlier = Object.entries(names).map(([key, words]) => [key, `Differences from ${words.toLowerCase()}`]);
+    const choose = (/** @type {string} */ wanted, /** @type {string | null} */ compared) => {
+      [version, base] = [wanted, compared];
+      keepInAddress(address(name, `version=${wanted}${compared === null ? "" : `&compare=${compared}`}`));
+      refresh();
+    };
+    const own = select({ "aria-label": "Version", onchange: () => choose(own.value, null) }, names);
+    const other = select(
+      { "aria-label": "Compare with", onchange: () => choose(own.value, other.value) },
+      { ...Object.fromEntries(earlier), "": "No differences" },
+    );
+    return [own, other];
+  }
+  return name;
 }
 
 """#),
@@ -5366,11 +5620,15 @@ export function users(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""f350de7de748bb48""#,
+            etag: #""105616bedecd8528""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
 "compression.type": "Compression codec of stored batches. The value producer keeps the producer's codec; any other makes the server recompress batches, which costs CPU time.",
+"confluent.key.schema.validation": "Whether a batch is rejected if a key is neither null nor names a registered schema. Non-default values require feature level 10.",
+"confluent.key.subject.name.strategy": "The subjects that validation accepts for a key: TOPIC-key, any that begins with TOPIC-, or any at all. Non-default values require feature level 10.",
+"confluent.value.schema.validation": "Whether a batch is rejected if a value is neither null nor names a registered schema. Non-default values require feature level 10.",
+"confluent.value.subject.name.strategy": "The subjects that validation accepts for a value: TOPIC-value, any that begins with TOPIC-, or any at all. Non-default values require feature level 10.",
 "delete.retention.ms": "How long a tombstone is retained after all replicas have been compacted past it. Non-default values require feature level 5.",
 "durability": "When a record is acknowledged. fsync: after it is synced to disk, so it survives a power loss. interval: immediately; it is synced within the interval. os: immediately; the operating system decides when to write it.",
 "flush.messages": "Maximum number of records between syncs of a partition. Any non-default value sets the topic's durability to fsync. Non-default values require feature level 5.",

@@ -9,32 +9,47 @@ internal import LogService
 internal import Logging
 internal import Meters
 
-/// The admin port of a node.
+/// The HTTP ports of a node: the admin port and that of the schema registry.
 struct NodeAdmin: Sendable {
-    let address: ListenAddress
-    private let server: AdminServer
+    private typealias Port = (address: ListenAddress, server: AdminServer)
+
+    private let admin: Port?
+    private let registry: Port?
     private let services: InnerServices
 
-    /// Serves all paths of the port, unless the settings turn it off.
-    ///
-    /// - Returns: `nil` also if the address cannot be had: records are more important.
+    var address: ListenAddress? { admin?.address }
+    var schemasAddress: ListenAddress? { registry?.address }
+    private var servers: [AdminServer] { [admin, registry].compactMap { $0?.server } }
+
+    /// Serves all paths of the ports; `nil` if the settings turn both off.
     static func start(
-        on address: ListenAddress?, _ parts: NodeParts, _ services: LogServices,
+        on addresses: Addresses, _ parts: NodeParts, _ services: LogServices,
         _ login: PasswordLogin, network: NodeNetwork
     ) async -> NodeAdmin? {
+        guard addresses.admin != nil || addresses.schemas != nil else { return nil }
+        let inner = InnerServices(services)
+        let served = adminParts(parts, inner.calls, login)
+        network.adminConnections.follow(parts.broker)
+        let admin = await open("admin", on: addresses.admin, parts.logger, network.adminServer)
+        admin?.server.serve(served)
+        let registry = await open("schemas", on: addresses.schemas, parts.logger) {
+            try await network.registryServer(served)
+        }
+        return NodeAdmin(admin: admin, registry: registry, services: inner)
+    }
+
+    /// - Returns: `nil` also if the address cannot be had: records are more important.
+    private static func open(
+        _ name: String, on address: ListenAddress?, _ logger: Logger,
+        _ start: () async throws -> AdminServer?
+    ) async -> Port? {
         guard let address else { return nil }
         do {
-            guard let server = try await network.adminServer() else { return nil }
-            let inner = InnerServices(services)
-            network.adminConnections.follow(parts.broker)
-            server.serve(adminParts(parts, inner.calls, login))
-            return NodeAdmin(
-                address: ListenAddress(host: address.host, port: server.port), server: server,
-                services: inner)
+            return try await start().map { (ListenAddress(host: address.host, port: $0.port), $0) }
         } catch {
-            let fault = Listener.fault(error, listeningOn: address, flag: "--admin")
-            parts.logger.error(
-                "admin port disabled: cannot listen",
+            let fault = Listener.fault(error, listeningOn: address, flag: "--\(name)")
+            logger.error(
+                "\(name) port disabled: cannot listen",
                 metadata: [
                     "error": "\(fault.message)", "err_code": "\(fault.code.text)",
                     "hint": "\(fault.hint ?? fault.code.remedy)",
@@ -63,11 +78,13 @@ struct NodeAdmin: Sendable {
     }
 
     /// Takes no more requests.
-    func beginStopping() { server.beginStopping() }
+    func beginStopping() { for server in servers { server.beginStopping() } }
 
     /// Waits until all requests have ended, or cancels them after a limit.
     func finish(within limit: Duration) async {
-        await server.finish(within: limit)
+        await withDiscardingTaskGroup { group in
+            for server in servers { group.addTask { await server.finish(within: limit) } }
+        }
         await services.finish()
     }
 }

@@ -13,6 +13,8 @@ struct Addresses: Sendable {
     var namedKafka: [NamedKafkaPort] = []
     /// The address of the admin port.
     var admin: ListenAddress?
+    /// The address of the schema registry's API.
+    var schemas: ListenAddress?
     /// The address for the other servers.
     var peers: ListenAddress?
     /// The address of gossip, once it is bound.
@@ -40,6 +42,11 @@ struct Addresses: Sendable {
                 address, of: "listen.admin.address",
                 allowPlaintext: node.allowsPlaintext(on: .admin))
         }
+        if let address = settings.schemasAddress {
+            schemas = try Listener.resolve(
+                address, of: "listen.schemas.address",
+                allowPlaintext: node.allowsPlaintext(on: .admin))
+        }
         if let address = settings.peersAddress {
             peers = try Listener.resolve(
                 address, of: "listen.peers.address",
@@ -52,7 +59,7 @@ struct Addresses: Sendable {
     func open(_ tls: TLSSettings) -> [ListenAddress] {
         let ports: [(ListenAddress?, TLSSettings.Mode)] = [
             (grpc, tls.mode(of: .grpc)), (kafka, tls.mode(of: .kafka)),
-            (admin, tls.mode(of: .admin)),
+            (admin, tls.mode(of: .admin)), (schemas, tls.mode(of: .admin)),
         ]
         let named: [(ListenAddress?, TLSSettings.Mode)] = namedKafka.map {
             ($0.address, $0.tlsMode)

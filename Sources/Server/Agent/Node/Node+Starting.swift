@@ -137,8 +137,8 @@ extension Node {
         }
         let local = await LocalServer(services, of: parts, on: loops)
         let admin = await NodeAdmin.start(
-            on: addresses.admin, parts, services, login, network: network)
-        addresses.admin = admin?.address
+            on: addresses, parts, services, login, network: network)
+        (addresses.admin, addresses.schemas) = (admin?.address, admin?.schemasAddress)
         LoopWatch.start(on: loops, parts.broker.meters)
         parts.broker.requests.setLogging(settings.log.hasRequests)
         network.readiness.follow(parts)
@@ -178,6 +178,7 @@ extension Node {
         let tls = parts.settings.tls
         let (grpc, kafka) = (tls.mode(of: .grpc), tls.mode(of: .kafka))
         metadata["tls"] = grpc == kafka ? "\(grpc)" : "grpc \(grpc), kafka \(kafka)"
+        if let schemas = addresses.schemas { metadata["schemas"] = "\(schemas)" }
         if let peers = addresses.peers {
             metadata["peers"] = "\(peers)"
             metadata["server"] = .stringConvertible(parts.broker.serverNumber)

@@ -33,6 +33,8 @@ public final class Node: Service, Sendable {
     public let kafkaAddress: ListenAddress?
     /// The address of the admin port, with the bound port; `nil` if there is none.
     public var adminAddress: ListenAddress? { admin?.address }
+    /// The same for the API of the schema registry.
+    package var schemasAddress: ListenAddress? { admin?.schemasAddress }
     /// The address of gossip, with the bound port; `nil` if gossip is off.
     public let gossipAddress: ListenAddress?
     /// The address for the other servers of the cluster, with the bound port; `nil` for a server

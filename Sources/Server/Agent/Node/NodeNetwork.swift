@@ -17,6 +17,7 @@ struct NodeNetwork: Sendable {
     let adminConnections: AdminConnections
     /// `nil` if the settings turn the admin port off.
     private let listener: AdminListener?
+    private let registryListener: AdminListener?
     private let logger: Logger
     /// `nil` also if the address could not be bound.
     private var admin: AdminServer?
@@ -28,19 +29,25 @@ struct NodeNetwork: Sendable {
             totalMax: Node.connectionsMax(settings.limits, logger: logger))
         let adminConnections = AdminConnections(connections, logger: logger)
         let readiness = NodeReadiness()
-        let (tls, advertised) = (preparation.tls, settings.listen.adminAdvertise.lowercased())
+        let tls = preparation.tls
         self.connections = connections
         self.adminConnections = adminConnections
         self.readiness = readiness
         self.logger = logger
         loops = MultiThreadedEventLoopGroup(numberOfThreads: ThreadCounts(settings).eventLoops)
-        listener = preparation.addresses.admin.map { address in
-            AdminListener(
-                host: address.host, port: address.port,
-                tls: tls.flatMap { settings.tlsPort($0, for: .admin) },
-                isOwnName: { $0 == advertised || tls?.isForHost($0) == true },
-                prepare: { try adminConnections.prepare($0) }, obstacles: { readiness.obstacles })
+        func http(_ address: ListenAddress?, named name: String) -> AdminListener? {
+            address.map { address in
+                AdminListener(
+                    host: address.host, port: address.port,
+                    tls: tls.flatMap { settings.tlsPort($0, for: .admin) },
+                    isOwnName: { $0 == name.lowercased() || tls?.isForHost($0) == true },
+                    prepare: { try adminConnections.prepare($0) },
+                    obstacles: { readiness.obstacles })
+            }
         }
+        listener = http(preparation.addresses.admin, named: settings.listen.adminAdvertise)
+        registryListener = http(
+            preparation.addresses.schemas, named: settings.listen.schemasAdvertise)
         // `NodeAdmin` tries again and reports the error, unless the start fails for a graver one.
         admin = try? await adminServer()
     }
@@ -49,6 +56,13 @@ struct NodeNetwork: Sendable {
     func adminServer() async throws -> AdminServer? {
         guard admin == nil, let listener else { return admin }
         return try await AdminServer.start(listener, on: loops, logger: logger)
+    }
+
+    /// Starts the server of the schema registry's API; `nil` if its port is turned off.
+    func registryServer(_ parts: AdminParts) async throws -> AdminServer? {
+        guard let registryListener else { return nil }
+        return try await AdminServer.startRegistry(
+            registryListener, parts, on: loops, logger: logger)
     }
 
     /// Closes everything after a failed start.

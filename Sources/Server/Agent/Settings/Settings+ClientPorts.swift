@@ -6,13 +6,14 @@ internal import Encryption
 extension Settings {
     /// The ports for clients, and whether each requires authentication.
     ///
-    /// The admin port requires it if any other does. The gRPC port does not follow Kafka's SASL, which
+    /// The HTTP ports require it if any other does. The gRPC port does not follow Kafka's SASL, which
     /// would lock out gRPC clients that have no password yet.
     var clientPorts: [ServerReport.ClientPort] {
         var ports = [("gRPC", requiresAuthentication || requiresCertificate(on: .grpc))]
         if listen.kafkaAddress != nil { ports.append(("Kafka", kafkaRequiresAuthentication)) }
         ports += namedKafkaPorts.map { ("Kafka (\($0.name))", $0.requiresAuthentication) }
         if listen.adminAddress != nil { ports.append(("admin", ports.contains { $0.1 })) }
+        if listen.schemasAddress != nil { ports.append(("schemas", ports.contains { $0.1 })) }
         return ports.map { ServerReport.ClientPort(name: $0.0, requiresAuthentication: $0.1) }
     }
 

@@ -107,6 +107,10 @@ public struct ListenSettings: Sendable, Equatable {
     public var adminAddress: ListenAddress? = ListenAddress(host: "127.0.0.1", port: 8480)
     /// A name under which browsers reach that address; empty for none.
     public var adminAdvertise = ""
+    /// Address and port of the schema registry's API; port 0 for any free port, `nil` for none.
+    package var schemasAddress: ListenAddress?
+    /// A name under which clients reach that address; empty for none.
+    package var schemasAdvertise = ""
     /// Whether addresses that other machines can reach are served without TLS.
     public var insecureAllowPlaintext = false
     /// Threads that own connections; 0 for a number that follows the cores.

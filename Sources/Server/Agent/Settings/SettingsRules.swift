@@ -90,6 +90,14 @@ enum SettingsRules {
                         || settings.listen.adminAddress?.isLoopback != false
                 }),
             Rule(
+                keys: ["listen.schemas.address"],
+                demand: "without TLS, listen.schemas.address must be a loopback address",
+                code: .plaintextRefused,
+                holds: { settings in
+                    settings.allowsPlaintext(on: .admin)
+                        || settings.listen.schemasAddress?.isLoopback != false
+                }),
+            Rule(
                 keys: ["listen.peers.address"],
                 demand: "without gossip keys, listen.peers.address must be a loopback address",
                 code: .plaintextRefused,

@@ -123,6 +123,21 @@ enum SettingsTable {
                 """,
             isValid: { $0.utf8.allSatisfy(isNameByte) }),
         .listener(
+            "listen.schemas.address", \.listen.schemasAddress,
+            about: """
+                HTTP listen address for the API of the schema registry, which has the TLS and the \
+                authentication of the admin port. Port 0 selects a free port; none disables the \
+                listener. If the address cannot be bound, the server logs an error and runs without it.
+                """),
+        .text(
+            "listen.schemas.advertise", \.listen.schemasAdvertise, range: "a host name, or empty",
+            about: """
+                Additional host name by which anonymous clients reach listen.schemas.address. IP \
+                addresses, names without a dot, those in the certificate, and those that end in \
+                .internal, .svc or .svc.cluster.local are always accepted.
+                """,
+            isValid: { $0.utf8.allSatisfy(isNameByte) }),
+        .listener(
             "listen.peers.address", \.listen.peersAddress,
             about: """
                 Listen address for replication between servers. Port 0 selects a free port; none \

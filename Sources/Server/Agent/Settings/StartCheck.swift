@@ -115,12 +115,13 @@ public struct StartCheck: Sendable {
             ("--listen", addresses.grpc), ("--peers", addresses.peers),
             ("--kafka", addresses.kafka),
             ("--gossip", addresses.gossip), ("--admin", addresses.admin),
+            ("--schemas", addresses.schemas),
         ].compactMap { flag, address in address.map { (flag: flag, address: $0) } }
         ports += addresses.namedKafka.map { (flag: $0.key("address"), address: $0.address) }
         for (place, (flag, address)) in ports.enumerated() {
             let fault: Fault
-            // A server runs without its admin port.
-            var isWarning = flag == "--admin"
+            // A server runs without its HTTP ports.
+            var isWarning = flag == "--admin" || flag == "--schemas"
             if let other = ports[..<place].first(where: { $0.address.overlaps(address) }) {
                 fault = Fault(
                     .addressInUse, "\(other.flag) and \(flag) both listen on \(address)",

@@ -64,6 +64,7 @@ public final class Broker: Sendable {
     let coordinators: GroupDirectory
     let consumerProtocol: ConsumerProtocolGate
     let patterns: PatternMatcher
+    let schemaWorker: SchemaWorker
     let audit: Audit
     let relayTickets = RelayTickets()
     let stopRequest = Mutex(false)
@@ -119,10 +120,12 @@ public final class Broker: Sendable {
             layout: layout.hasPeers ? .topic : .folder, settings: settings.groups,
             transactions: settings.transactions, snapshotSizeMin: settings.groupSnapshotBytes,
             memory: settings.memory, logger: logger)
+        var hooks = hooks(store, peers.link, view, groups)
+        hooks.judgeSchema = SchemaValidator(control, view, hasPeers: layout.hasPeers).judge
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
-            traces: traces, logger: logger, hooks: hooks(store, peers.link, view, groups))
+            traces: traces, logger: logger, hooks: hooks)
         do throws(Fault) {
             let spec = ReplicaSpec.metadata(
                 of: identity, segmentSize: settings.metadataSnapshotBytes, hasPeers: layout.hasPeers
@@ -175,7 +178,9 @@ public final class Broker: Sendable {
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
         memory = ServerMemory(settings.memory)
-        limits = ServerLimits(settings, memory: memory, replicas: replicas, groups: groups)
+        limits = ServerLimits(
+            settings, memory: memory, replicas: replicas, groups: groups, view: view)
+        schemaWorker = SchemaWorker(memory)
         reporter = ServerReporter(
             settings, queries: queries, access: access, groups: groups, clients: clients,
             limits: limits, gossip: gossip, members: members)

@@ -2,6 +2,7 @@
 
 package import ClusterCore
 internal import CommitLog
+internal import ControlCore
 internal import Coordinators
 internal import Faults
 internal import GroupCore
@@ -25,16 +26,18 @@ package final class ServerLimits: Sendable {
     private let memory: ServerMemory
     private let replicas: ReplicaManager
     private let groups: GroupCoordinator
+    private let view: SharedView
     private let connections = Mutex<(@Sendable () -> LimitUsage)?>(nil)
 
     init(
         _ settings: BrokerSettings, memory: ServerMemory, replicas: ReplicaManager,
-        groups: GroupCoordinator
+        groups: GroupCoordinator, view: SharedView
     ) {
         self.settings = settings
         self.memory = memory
         self.replicas = replicas
         self.groups = groups
+        self.view = view
     }
 
     /// Adds the connections, which the owner of the listeners counts.
@@ -108,6 +111,10 @@ package final class ServerLimits: Sendable {
             LimitUsage(
                 "limits.open_streams", used: memory.streams.used, of: memory.streams.limit,
                 remedy: "Close idle gRPC consumers and producers, or raise memory.limit."),
+            LimitUsage(
+                "the schema registry", used: view.read { $0.state.registry.size },
+                of: RegistryState.sizeMax,
+                remedy: "Delete unused versions with `cordwood schema delete --permanent`."),
         ]
         return tables + (connections.withLock { $0 }.map { [$0()] } ?? [])
     }

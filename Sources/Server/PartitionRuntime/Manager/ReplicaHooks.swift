@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ClusterCore
 package import HostCore
 package import Participation
 package import Records
@@ -7,7 +8,7 @@ package import Replication
 
 /// The calls from a server's replicas to the rest of the server.
 ///
-/// All but ``isInPlace`` run on a log thread, and must not block.
+/// All but ``isInPlace`` must not block, and all but that and ``judgeSchema`` run on a log thread.
 package struct ReplicaHooks: Sendable {
     /// Sends a message to another server; returns the bytes that wait for that server.
     package var send: @Sendable (NodeMessage) -> Int = { _ in 0 }
@@ -20,6 +21,10 @@ package struct ReplicaHooks: Sendable {
     package var callCoordinators: TransactionCaller = { calls, reply in
         for call in calls { reply(call, .refused(.unavailable)) }
     }
+    /// Judges the schema that a key or a value of a topic names.
+    package var judgeSchema:
+        @Sendable (SchemaTag, SchemaTag.Side, String, SchemaValidation.Strategy) ->
+            SchemaRule.Verdict = { _, _, _, _ in .foreign }
     /// Whether the data directory is still in place; may block.
     package var isInPlace: @Sendable () -> Bool = { true }
 

@@ -103,16 +103,19 @@ public final class Partition: Sendable {
         var policy = TopicSettings.CleanupPolicy.delete
         /// How far a timestamp may be from the server's time, in milliseconds.
         var timestampDistanceMax = (before: Int64.max, after: Int64.max)
+        var schemas: (key: SchemaRule?, value: SchemaRule?)
 
         /// Whether batches that the server builds still need compression.
         var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
 
         func rules(at now: @autoclosure () -> Timestamp) -> RecordRules {
-            RecordRules(
+            var rules = RecordRules(
                 requiresKeys: policy.compacts,
                 timestamps: RecordRules.timestamps(
                     around: now(), before: timestampDistanceMax.before,
                     after: timestampDistanceMax.after))
+            (rules.keySchema, rules.valueSchema) = schemas
+            return rules
         }
     }
 
@@ -141,10 +144,17 @@ public final class Partition: Sendable {
 
     /// Applies a topic's settings to later appends.
     package func apply(_ settings: TopicSettings) {
+        func rule(_ side: SchemaTag.Side, _ validation: SchemaValidation) -> SchemaRule? {
+            guard validation.isEnabled else { return nil }
+            return SchemaRule(side) { [topic, judge = shard.hooks.judgeSchema] in
+                judge($0, side, topic, validation.strategy)
+            }
+        }
+        let schemas = (rule(.key, settings.keySchemas), rule(.value, settings.valueSchemas))
         limits.withLock {
             $0 = Limits(
                 batchSizeMax: settings.messageBytesMax, codec: settings.codec,
-                policy: settings.cleanupPolicy)
+                policy: settings.cleanupPolicy, schemas: schemas)
             guard settings.timestampType == .createTime else { return }
             $0.timestampDistanceMax = (settings.timestampBeforeMax, settings.timestampAfterMax)
         }
@@ -315,7 +325,7 @@ public final class Partition: Sendable {
         let rules = limits.rules(at: disk.clock.now)
         // Batches that the server built are well-formed.
         if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
-            rules == RecordRules(), part == nil
+            rules.isEmpty, part == nil
         {
             return batch
         }
@@ -366,8 +376,7 @@ public final class Partition: Sendable {
                 .batchTooLarge,
                 "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
         }
-        let violation = limits.rules(at: disk.clock.now)
-            .violation(hasKey: record.key != nil, timestamp: record.timestamp, at: 0)
+        let violation = limits.rules(at: disk.clock.now).violation(in: record)
         if let violation { throw Fault([violation]) }
         if limits.packsRecords { return try appendAlone(record, trace) }
         let (pending, mustAnnounce) = try inbox.withLock {

@@ -21,6 +21,7 @@ final class World {
     let ownership: OwnershipLedger
     let transactions: TransactionLedger
     let replicas: ReplicaLedger
+    let schemas: SchemaLedger
     var random: SplitMix64
     /// Whether the faults have ended.
     var isCalm = false
@@ -50,16 +51,18 @@ final class World {
         ownership = OwnershipLedger(timeline)
         transactions = TransactionLedger(timeline, compactions: compactions)
         replicas = ReplicaLedger(timeline)
+        schemas = SchemaLedger(timeline)
         history = MetadataHistory(timeline)
         self.random = random
         history.observer = {
-            [settings, records, compactions, replicas, machines] event, before, after in
+            [settings, records, compactions, replicas, schemas, machines] event, before, after in
             if let event { settings.check(event, from: before, to: after) }
             // Defaults that are not recorded act only on a server that is the only one.
             let only = machines.first { $0.name == after.servers.first?.name } ?? machines[0]
             records.noteSettings(of: after, configured: only.topicDefaults)
             compactions.noteSettings(of: after)
             replicas.note(event, from: before, to: after)
+            schemas.note(event, from: before.registry, to: after.registry)
         }
     }
 

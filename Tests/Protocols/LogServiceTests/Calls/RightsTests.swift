@@ -64,7 +64,8 @@ struct RightsTests {
     /// The row of a method; `nil` if it has none.
     private static func row(of method: String) -> Row? {
         recordRow(of: method) ?? topicOrGroupRow(of: method) ?? clusterRow(of: method)
-            ?? memberRow(of: method) ?? transactionRow(of: method) ?? commonRow(of: method)
+            ?? memberRow(of: method) ?? transactionRow(of: method) ?? schemaRow(of: method)
+            ?? commonRow(of: method)
     }
 
     private static func recordRow(of method: String) -> Row? {
@@ -259,6 +260,38 @@ struct RightsTests {
                 request: Cordwood_V1_AbortTransactionRequest.with { $0.id = transactionalID },
                 operation: .write,
                 kind: .transactionalID)
+        default: nil
+        }
+    }
+
+    private static func schemaRow(of method: String) -> Row? {
+        switch method {
+        case "cordwood.v1.SchemaService/ListSubjects":
+            Row(request: Cordwood_V1_ListSubjectsRequest(), refusal: .unauthenticated)
+        case "cordwood.v1.SchemaService/DescribeSubject":
+            .topic(.describe, Cordwood_V1_DescribeSubjectRequest.with { $0.subject = "t-value" })
+        case "cordwood.v1.SchemaService/GetSchema":
+            .topic(.describe, Cordwood_V1_GetSchemaRequest.with { $0.subject = "t-value" })
+        case "cordwood.v1.SchemaService/RegisterSchema":
+            .topic(
+                .write,
+                Cordwood_V1_RegisterSchemaRequest.with {
+                    ($0.subject, $0.schema.text) = ("t-value", #""int""#)
+                })
+        case "cordwood.v1.SchemaService/CheckSchema":
+            .topic(
+                .describe,
+                Cordwood_V1_CheckSchemaRequest.with {
+                    ($0.subject, $0.schema.text) = ("t-value", #""int""#)
+                })
+        case "cordwood.v1.SchemaService/DeleteSchema":
+            .topic(.delete, Cordwood_V1_DeleteSchemaRequest.with { $0.subject = "t-value" })
+        case "cordwood.v1.SchemaService/ConfigureSubject":
+            .topic(
+                .alterConfigs,
+                Cordwood_V1_ConfigureSubjectRequest.with {
+                    ($0.subject, $0.level) = ("t-value", "FULL")
+                })
         default: nil
         }
     }

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import Bytes
+internal import CordwoodClient
+internal import Faults
+internal import LogAPI
+
+/// `cordwood schema add`.
+struct SchemaAddCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "add", abstract: "Register a schema as the next version of a subject.",
+        usage: "cordwood schema add SUBJECT FILE [options]",
+        discussion: examples(
+            "cordwood schema add orders-value order.avsc",
+            "cordwood schema add orders-value order.proto --reference shop/item.proto=item",
+            "If the subject has the schema already, nothing changes."))
+
+    @Argument(help: "The subject.")
+    var subject: String
+
+    @OptionGroup var source: SchemaFileOptions
+
+    @Flag(help: "Store the normal form, with sorted members and full names.")
+    var normalize = false
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        var request = Cordwood_V1_RegisterSchemaRequest()
+        (request.subject, request.schema, request.normalize) = (
+            subject, try await source.read(in: session), normalize
+        )
+        let added = try await connection.withClient(in: session) { [request] in
+            try await $0.registerSchema(request)
+        }
+        guard output.format != .table else {
+            let verb = added.isNew ? "registered" : "already registered:"
+            return session.console.say(
+                Listing.printable("\(verb) \(subject), version \(added.version), id \(added.id)"))
+        }
+        let json = JSON.members([
+            "subject": .string(subject), "version": .number(Int(added.version)),
+            "id": .number(Int(added.id)),
+            "is_new": .bool(added.isNew),
+        ])
+        try await session.output.write(json.text + "\n")
+    }
+}
+
+/// `cordwood schema check`.
+struct SchemaCheckCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "check",
+        abstract: "Check that a schema is valid, and compatible with a subject.",
+        usage: "cordwood schema check SUBJECT[:VERSION] FILE [options]",
+        discussion: examples(
+            "cordwood schema check orders-value order.avsc",
+            "cordwood schema check orders-value:1 order.avsc",
+            "Exits with a failure, and names path and reason, if the subject's level refuses the schema."
+        ))
+
+    @Argument(
+        help: "The subject, and the only version to compare with.", transform: SubjectVersion.init)
+    var subject: SubjectVersion
+
+    @OptionGroup var source: SchemaFileOptions
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        var request = Cordwood_V1_CheckSchemaRequest()
+        (request.subject, request.version) = (subject.subject, subject.version)
+        request.schema = try await source.read(in: session)
+        let conflicts = try await connection.withClient(in: session) { [request] in
+            try await $0.checkSchema(request)
+        }
+        guard conflicts.isEmpty else {
+            throw Fault(
+                .invalidArgument, conflicts.joined(separator: "; "),
+                hint: "Change the schema, or see `cordwood schema level`.")
+        }
+        session.console.say(Listing.printable("compatible with \(subject.subject)"))
+    }
+}
+
+/// `cordwood schema delete`.
+struct SchemaDeleteCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Delete a version of a subject, or all of them.",
+        usage: "cordwood schema delete SUBJECT[:VERSION] [options]",
+        discussion: examples(
+            "cordwood schema delete orders-value:2",
+            "cordwood schema delete orders-value --permanent --yes",
+            """
+            A deleted version is hidden, and its records can still be decoded. --permanent then removes it; \
+            its records cannot be decoded any more unless another version has the same schema.
+            """))
+
+    @Argument(
+        help: "The subject, and a version or latest. (default: all versions)",
+        transform: SubjectVersion.init)
+    var subject: SubjectVersion
+
+    @Flag(help: "Remove versions that were deleted before.")
+    var permanent = false
+
+    @Flag(help: "Do not prompt for confirmation of --permanent.")
+    var yes = false
+
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        if permanent, !yes {
+            try await Confirmation.ask(
+                "Records with these schemas may never be decoded again.", name: subject.subject,
+                repeated:
+                    "cordwood schema delete \(ShellWord.quoted(subject.text)) --permanent --yes",
+                session)
+        }
+        let versions = try await connection.withClient(in: session) { client in
+            try await client.deleteSchema(
+                subject.version, of: subject.subject, isPermanent: permanent)
+        }
+        session.console.say(
+            Listing.printable(
+                "deleted \(HumanText.noun(versions.count, "version")) of \(subject.subject)\(permanent ? " permanently" : "")"
+            ))
+    }
+}
+
+/// `cordwood schema level`.
+struct SchemaLevelCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "level",
+        abstract: "Show or set the compatibility level of a subject or the registry.",
+        usage: "cordwood schema level [SUBJECT] [--set LEVEL | --reset] [options]",
+        discussion: examples(
+            "cordwood schema level orders-value", "cordwood schema level --set FULL_TRANSITIVE",
+            """
+            LEVELS: BACKWARD (the default: a new version reads the data of the latest one), FORWARD (the \
+            latest one reads the new data), FULL (both), each also with _TRANSITIVE for all earlier \
+            versions, and NONE.
+            """))
+
+    @Argument(help: "The subject. (default: the registry)")
+    var subject: String?
+
+    @Option(help: ArgumentHelp("The new level.", valueName: "level"))
+    var set: String?
+
+    @Flag(help: "Return to the registry's level, or to the default.")
+    var reset = false
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ClientOptions
+
+    func check() throws(Fault) {
+        guard set != nil, reset || set == "" else { return }
+        throw Fault(.invalidUsage, "--set needs a level, and excludes --reset", hint: "--set FULL")
+    }
+
+    func perform(in session: Session) async throws {
+        let found = try await connection.withClient(in: session) { client in
+            guard set != nil || reset else {
+                return try await client.describeSubject(subject ?? "")
+            }
+            var request = Cordwood_V1_ConfigureSubjectRequest()
+            (request.subject, request.level) = (subject ?? "", set ?? "")
+            return try await client.configureSubject(request)
+        }
+        let row: [Listing.Field] = [
+            .text("subject", subject), .text("level", found.level), .flag("set", found.isLevelSet),
+            .text("mode", found.mode),
+        ]
+        try await session.output.write(
+            Listing([row]).text(as: output.format == .table ? .table : .jsonl))
+    }
+}

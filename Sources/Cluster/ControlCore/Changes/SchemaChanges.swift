@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import Faults
+internal import Replication
+
+/// Commits the changes of the schema registry, which request handlers have decided on a copy of it.
+package final class SchemaChanges {
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let metadata: MetadataLog
+    private let gate: FeatureGate
+
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
+        _ gate: FeatureGate
+    ) {
+        self.context = context
+        self.proposals = proposals
+        self.metadata = metadata
+        self.gate = gate
+    }
+
+    /// Continues with the registry after a change; fails with ``ClusterCore/RegistryState/stale`` if
+    /// the change has to be decided again.
+    package func submit(
+        _ change: SchemaChange, then completion: @escaping Completion<RegistryState>
+    ) {
+        let decide: Proposals.Decision = { [self] state throws(Fault) in
+            try gate.require(
+                ClusterState.schemasLevel, for: "the schema registry", else: .invalidArgument)
+            try state.registry.checkRevisions(of: change)
+            try gate.mark(ClusterState.schemasLevel)
+            guard !context.settings.layout.hasPeers else { return [.schema(change)] }
+            return [.schema(change.settled(in: state.registry, idsUpTo: metadata.schemaIDsLost))]
+        }
+        proposals.submit(decide) { [context] in completion($0.map { _ in context.state.registry }) }
+    }
+
+    /// Continues with whether this server has applied all acknowledged changes within a time.
+    package func catchUp(within milliseconds: Int64, then completion: @escaping Completion<Bool>) {
+        guard context.settings.layout.hasPeers else { return completion(.success(true)) }
+        catchUp(until: context.now.milliseconds + milliseconds, then: completion)
+    }
+
+    private func catchUp(until deadline: Int64, then completion: @escaping Completion<Bool>) {
+        var outcome: Result<Void, Fault>?
+        proposals.catchUp { outcome = $0 }
+        context.wait(atMost: deadline - context.now.milliseconds) {
+            outcome != nil
+        } then: { [self] _ in
+            if case .success = outcome { return completion(.success(true)) }
+            guard context.now.milliseconds + Self.pause < deadline else {
+                return completion(.success(false))
+            }
+            context.wait(atMost: Self.pause) {
+                false
+            } then: { _ in
+                self.catchUp(until: deadline, then: completion)
+            }
+        }
+    }
+
+    /// Milliseconds before another attempt, for example during an election.
+    private static let pause: Int64 = 100
+}

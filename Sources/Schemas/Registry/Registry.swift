@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// The decisions of the schema registry, with the behaviour and the error codes of Confluent's API.
+//
+//     RegistryState ──▶ RegistryReader ──▶ versions that the caller may see
+//                            ├──▶ RegistryPlanner (parses, compares) ──▶ SchemaChange
+//                            └──▶ SubjectChanges (deletions, settings) ──▶ SchemaChange
+//
+// `BrokerRuntime` adds rights, catching up and committing; `Admin` and `LogService` add the protocols.

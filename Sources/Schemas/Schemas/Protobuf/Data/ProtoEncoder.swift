@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// Converts the JSON of ``ProtoDecoder`` to Protobuf's wire format; also takes JSON names of fields.
+struct ProtoEncoder {
+    private let pool: ProtoPool
+    private var walk = Walk(steps: .max)
+
+    static func payload(of value: JSON, _ message: String, _ pool: ProtoPool) throws(SchemaError)
+        -> [UInt8]
+    {
+        var encoder = ProtoEncoder(pool: pool)
+        return try encoder.bytes(of: value, named: message)
+    }
+
+    private mutating func bytes(of value: JSON, named name: String) throws(SchemaError) -> [UInt8] {
+        guard let members = value.asObject, let message = pool.messages[name] else {
+            throw walk.error("expected an object for \(name.quoted), not \(value.summary)")
+        }
+        var (values, oneofs) = ([Int: JSON.Member](), Set<Int>())
+        for member in members {
+            guard let place = message.byName[member.name] else {
+                throw walk.error("\(name.quoted) has no such field", at: member.name)
+            }
+            guard member.value != .null else { continue }
+            guard values.updateValue(member, forKey: place) == nil,
+                message.fields[place].oneof.map({ oneofs.insert($0).inserted }) ?? true
+            else { throw walk.error("the field or its oneof is set twice", at: member.name) }
+        }
+        var bytes: [UInt8] = []
+        for (place, field) in message.fields.enumerated().sorted(by: {
+            $0.element.number < $1.element.number
+        }) {
+            guard let member = values[place] else {
+                guard field.label == .required else { continue }
+                throw walk.error("the required field is missing", at: field.name)
+            }
+            try walk.enter(member.name)
+            if field.label == .repeated {
+                try appendRepeated(member.value, field, isProto3: message.isProto3, to: &bytes)
+            } else {
+                try append(member.value, field, to: &bytes)
+            }
+            walk.leave()
+        }
+        return bytes
+    }
+
+    private mutating func appendRepeated(
+        _ value: JSON, _ field: ProtoField, isProto3: Bool, to bytes: inout [UInt8]
+    ) throws(SchemaError) {
+        if let entry = pool.messages[field.target], entry.isMapEntry {
+            guard let members = value.asObject else { throw mismatch(value, "an object") }
+            for member in members {
+                var own: [UInt8] = []
+                try walk.enter(member.name)
+                try append(.string(member.name), entry.fields[0], to: &own)
+                try append(member.value, entry.fields[1], to: &own)
+                bytes.append(field: field.number, bytes: own)
+                walk.leave()
+            }
+            return
+        }
+        guard let items = value.asArray else { throw mismatch(value, "an array") }
+        let option = field.options.last { $0.path == ["packed"] }
+        let isPacked =
+            field.type.wire != .bytes && option.map { $0.value == .word("true") } ?? isProto3
+        var packed: [UInt8] = []
+        for (number, item) in items.enumerated() {
+            try walk.enter("\(number)")
+            if isPacked {
+                packed.append(bits: try bits(of: item, field), as: field.type.wire)
+            } else {
+                try append(item, field, to: &bytes)
+            }
+            walk.leave()
+        }
+        if !packed.isEmpty { bytes.append(field: field.number, bytes: packed) }
+    }
+
+    private mutating func append(_ value: JSON, _ field: ProtoField, to bytes: inout [UInt8])
+        throws(SchemaError)
+    {
+        switch field.type {
+        case .message:
+            bytes.append(field: field.number, bytes: try self.bytes(of: value, named: field.target))
+        case .string:
+            guard let text = value.asString else { throw mismatch(value, "a string") }
+            bytes.append(field: field.number, bytes: text.utf8)
+        case .bytes:
+            guard let data = value.asString.flatMap(Base64.decode) else {
+                throw mismatch(value, "base64")
+            }
+            bytes.append(field: field.number, bytes: data)
+        default:
+            bytes.append(field: field.number, bits: try bits(of: value, field), as: field.type.wire)
+        }
+    }
+
+    private func bits(of value: JSON, _ field: ProtoField) throws(SchemaError) -> UInt64 {
+        let word = value.numberText ?? value.asBool.map { "\($0)" }
+        guard let bits = word.flatMap({ pool.bits(of: $0, for: field) }) else {
+            throw mismatch(
+                value, field.type.isNamed ? "a value of \(field.target.quoted)" : "\(field.type)")
+        }
+        return bits
+    }
+
+    private func mismatch(_ value: JSON, _ expected: String) -> SchemaError {
+        walk.error("expected \(expected), not \(value.summary)")
+    }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// The rules of the language that hold within one message or enum.
+struct ProtoChecks {
+    let isProto3: Bool
+
+    func check(_ message: ProtoMessage) throws(SchemaError) {
+        var members = Members(message.reserved)
+        for field in message.fields {
+            try members.add(field.name, field.number, at: field.offset, allowsAlias: false)
+            guard !isProto3 || field.label != .required && field.defaultValue == nil else {
+                throw SchemaError(
+                    "proto3 has neither required fields nor defaults", offset: field.offset)
+            }
+        }
+        guard Set(message.fields.compactMap(\.oneof)).count == message.oneofs.count else {
+            throw SchemaError("a oneof of \(message.name.quoted) is empty", offset: message.offset)
+        }
+        if message.isMapEntry { try checkEntry(message) }
+        for enumeration in message.enums { try check(enumeration) }
+        for nested in message.messages { try check(nested) }
+    }
+
+    private func checkEntry(_ entry: ProtoMessage) throws(SchemaError) {
+        guard entry.fields.map(\.number) == [1, 2], entry.messages.isEmpty, entry.enums.isEmpty,
+            entry.fields.allSatisfy({ $0.label != .repeated }), let key = entry.fields.first?.type,
+            !key.isNamed, ![.float, .double, .bytes].contains(key)
+        else {
+            throw SchemaError(
+                "a map has a value, and a key that is an integer, a bool or a string",
+                offset: entry.offset)
+        }
+    }
+
+    private func check(_ enumeration: ProtoEnum) throws(SchemaError) {
+        guard let first = enumeration.values.first, first.number == 0 || !isProto3 else {
+            throw SchemaError(
+                "an enum needs a first value, which is 0 in proto3", offset: enumeration.offset)
+        }
+        let allowsAlias = enumeration.options.contains(
+            ProtoOption(path: ["allow_alias"], value: .word("true")))
+        var members = Members(enumeration.reserved)
+        for value in enumeration.values {
+            try members.add(value.name, value.number, at: value.offset, allowsAlias: allowsAlias)
+        }
+    }
+
+    /// The names and numbers that are taken.
+    private struct Members {
+        private var names: Set<String>
+        private var numbers: Set<Int> = []
+        private let reserved: [ClosedRange<Int>]
+
+        init(_ reserved: ProtoReserved) {
+            names = Set(reserved.names)
+            self.reserved = reserved.ranges.sorted { $0.lowerBound < $1.lowerBound }
+        }
+
+        mutating func add(_ name: String, _ number: Int, at offset: Int?, allowsAlias: Bool)
+            throws(SchemaError)
+        {
+            guard names.insert(name).inserted else {
+                throw SchemaError("the name \(name.quoted) is in use or reserved", offset: offset)
+            }
+            let place = reserved.partitionPoint { $0.lowerBound <= number }
+            guard numbers.insert(number).inserted || allowsAlias,
+                reserved[..<place].last?.contains(number) != true
+            else {
+                throw SchemaError(
+                    "the number \(number) of \(name.quoted) is in use or reserved", offset: offset)
+            }
+        }
+    }
+}

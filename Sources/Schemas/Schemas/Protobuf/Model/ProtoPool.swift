@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The declarations of linked files, by full name.
+struct ProtoPool: Sendable {
+    enum Kind {
+        case message, enumeration, `extension`, other
+    }
+
+    struct Symbol {
+        var kind: Kind
+        /// The path of the file, if that is built in.
+        var builtIn: String?
+    }
+
+    /// A message without its nested declarations, and with its extensions, named `[full.name]`.
+    struct Message {
+        var isProto3: Bool
+        var isMapEntry: Bool
+        private(set) var fields: [ProtoField] = []
+        private(set) var byNumber: [Int: Int] = [:]
+        private(set) var byName: [String: Int] = [:]
+
+        mutating func add(_ field: ProtoField) {
+            let json = field.jsonName ?? field.defaultJSONName
+            if byName[json] == nil { byName[json] = fields.count }
+            (byNumber[field.number], byName[field.name]) = (fields.count, fields.count)
+            fields.append(field)
+        }
+    }
+
+    struct Enumeration {
+        var numbers: [String: Int]
+        var names: [Int: String]
+    }
+
+    var symbols: [String: Symbol] = [:]
+    var messages: [String: Message] = [:]
+    var enums: [String: Enumeration] = [:]
+    /// The built-in files that were imported; the symbols of the others are hidden.
+    var imported: Set<String> = []
+
+    /// Finds the full name for a name in a scope, from the innermost scope outwards.
+    func resolve(_ name: String, in scope: String, where fits: (Kind) -> Bool) -> String? {
+        var scope = name.hasPrefix(".") ? "" : scope
+        let plain = name.hasPrefix(".") ? String(name.dropFirst()) : name
+        while true {
+            let full = scope.qualifying(plain)
+            if let symbol = symbols[full], fits(symbol.kind),
+                symbol.builtIn.map(imported.contains) ?? true
+            {
+                return full
+            }
+            guard !scope.isEmpty else { return nil }
+            scope = scope.qualifierAndName.qualifier
+        }
+    }
+
+    /// The field with a name, which may be its name in JSON.
+    func field(named name: String, of message: String) -> ProtoField? {
+        messages[message].flatMap { message in message.byName[name].map { message.fields[$0] } }
+    }
+
+    /// The wire value of a number, a boolean, or the name of an enum's value.
+    func bits(of word: String, for field: ProtoField) -> UInt64? {
+        enums[field.target]?.numbers[word].map { UInt64(truncatingIfNeeded: $0) }
+            ?? field.type.bits(of: word)
+    }
+
+    /// The inverse of ``bits(of:for:)``.
+    func word(of bits: UInt64, for field: ProtoField) -> String {
+        name(of: bits, for: field) ?? field.type.word(of: bits)
+    }
+
+    /// The name of an enum's value; `nil` for other fields and for unknown numbers.
+    func name(of bits: UInt64, for field: ProtoField) -> String? {
+        guard field.type == .enumeration else { return nil }
+        return enums[field.target]?.names[Int(Int32(truncatingIfNeeded: bits))]
+    }
+
+    /// Adds or replaces the content of a linked message or file.
+    mutating func define(_ message: ProtoMessage, named name: String, isProto3: Bool) {
+        if !message.name.isEmpty {
+            var own = Message(
+                isProto3: isProto3, isMapEntry: message.isMapEntry)
+            for field in message.fields { own.add(field) }
+            messages[name] = own
+        }
+        for enumeration in message.enums {
+            let values = enumeration.values
+            enums[name.qualifying(enumeration.name)] = Enumeration(
+                numbers: Dictionary(values.map { ($0.name, $0.number) }) { first, _ in first },
+                names: Dictionary(values.map { ($0.number, $0.name) }) { first, _ in first })
+        }
+        for nested in message.messages {
+            define(nested, named: name.qualifying(nested.name), isProto3: isProto3)
+        }
+    }
+
+    /// Adds the extensions that a linked message or file declares to their messages.
+    mutating func extend(by message: ProtoMessage, named name: String) {
+        for var field in message.extensions {
+            field.name = "[\(name.qualifying(field.name))]"
+            messages[String(field.extendee.dropFirst())]?.add(field)
+        }
+        for nested in message.messages { extend(by: nested, named: name.qualifying(nested.name)) }
+    }
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import BrokerRuntime
+internal import Bytes
+internal import ClusterCore
+internal import Registry
+
+/// The requests that register and delete versions.
+struct SchemaWrites {
+    private let call: SchemaCall
+
+    init(_ call: SchemaCall) { self.call = call }
+
+    func register() async throws -> JSON {
+        let (version, schema, _) = try await call.schemas.register(
+            SchemaRequest(call.body), in: call.subject, normalizes: call.flag("normalize"))
+        return try await call.json(of: schema, id: version.id, as: (call.subject, version))
+    }
+
+    func delete() async throws -> JSON {
+        let version = try call.version
+        let numbers = try await call.schemas.delete(
+            version, of: call.subject, isPermanent: call.flag("permanent")
+        )
+        .map { JSON.number(Int($0)) }
+        return version == nil ? .array(numbers) : numbers[0]
+    }
+}
