@@ -6,6 +6,7 @@ import json
 import pathlib
 import random
 import socket
+import subprocess
 import uuid
 
 import pytest
@@ -99,6 +100,26 @@ def test_a_deletion_is_soft_first_and_respects_references(registry):
     assert registry.get("/subjects/used/versions") == [2]
     registry.ok("DELETE", "/subjects/user?permanent=true")
     assert registry.error("GET", f"/schemas/ids/{user}") == 40403
+
+
+def test_a_shared_file_is_reached_in_two_versions(registry):
+    def register(name, content, **versions):
+        imports = "".join(f'import "{path}";' for path in versions)
+        references = [{"name": path, "subject": path, "version": n} for path, n in versions.items()]
+        registry.register(
+            name, f'syntax = "proto3"; {imports} {content}', "PROTOBUF", references=references
+        )
+
+    register("common", "message C {}")
+    register("middle", "message M { C c = 1; }", common=1)
+    register("common", "message C { int32 n = 1; }")
+    register("top", "message T { M m = 1; C c = 2; }", middle=1, common=2)
+    assert (
+        run(
+            registry.server, "produce", "top", "--schema", "top", data=b'{"c": {"n": 1}}'
+        ).returncode
+        == 0
+    )
 
 
 def test_levels_modes_and_normalization_act(registry):
@@ -203,7 +224,7 @@ def test_an_interrupted_import_is_repeated(make_server):
     target.ok("POST", "/subjects/z-used/versions", first)
     assert target.error("POST", "/subjects/new/versions", body(V2)) == 42205
     assert target.error("POST", "/subjects/new/versions", body(V2, id=first["id"])) == 42205
-    for count in (3, 0):
+    for count in (3, 0, 0):
         result = run(target.server, "schema", "import", source.url, *["--finish"][: count == 0])
         assert f"imported {count} versions".encode() in result.stderr, result.stderr
     target.server.crash()
@@ -214,6 +235,23 @@ def test_an_interrupted_import_is_repeated(make_server):
     run(target.server, "produce", "copied", "--whole", data=framed(user, b"\x0e"))
     assert target.server.command("consume", "copied", "--decode") == '{"a":{"a":7}}\n'
     assert b"--force" in run(target.server, "schema", "import", source.url).stderr
+
+
+def test_a_following_import_reports_a_version_number_that_the_source_reuses(make_server):
+    source, target = (Registry(make_server(SCHEMAS)) for _ in range(2))
+    command = [target.server.binary, "schema", "import", source.url, "--follow"]
+    source.register("v", V1)
+    with subprocess.Popen(
+        command, env=target.server.client_environment(), stderr=subprocess.PIPE
+    ) as follower:
+        try:
+            assert b"imported 1 version" in follower.stderr.readline()
+            for query in ("", "?permanent=true"):
+                source.ok("DELETE", f"/subjects/v{query}")
+            source.register("v", V2)
+            assert b"version 1 of v has the id 1, not 2" in follower.communicate(timeout=120)[1]
+        finally:
+            follower.kill()
 
 
 def test_the_commands_name_the_place_of_a_mistake(registry, tmp_path):

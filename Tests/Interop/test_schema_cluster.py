@@ -111,7 +111,8 @@ def test_serializers_write_at_one_server_and_read_at_another(cluster, registries
     for conf in ({}, {"schema.id.serializer": header_schema_id_serializer}):
         context = SerializationContext(topic, MessageField.VALUE, [])
         records.append({"value": serializer(conf)(value, context), "headers": context.headers})
-        assert deserializer(reader)(records[-1]["value"], context) == value
+        for client in (reader, writer):
+            assert deserializer(client)(records[-1]["value"], context) == value
     assert records[1]["headers"][0][0] == "__value_schema_id"
     assert send(cluster, topic, records) == [None, None]
     printed = cluster.servers[1].command("consume", topic, "--decode")

@@ -24,6 +24,9 @@ package struct RegistryPlanner: Sendable {
     /// They spare the parsing of versions that differ from a request.
     private var digests: [Int32: (guid: UInt128, identity: UInt128)] = [:]
 
+    /// Later ids lie above all imported ones, and must not run out.
+    private static let importedIDMax: Int32 = 2_000_000_000
+
     package init() {}
 
     // MARK: Requests
@@ -51,6 +54,9 @@ package struct RegistryPlanner: Sendable {
         try reader.requireAccess(to: subject)
         var versions = reader.state.subject(subject).liveVersions
         if let version, version != .latest || !versions.isEmpty {
+            guard !versions.isEmpty else {
+                throw RegistryError(.versionNotFound, "Version not found.")
+            }
             versions = [try reader.version(version, of: subject, includingDeleted: false)]
         }
         let candidate = try Self.candidate(request, includingDeleted: false, reader)
@@ -112,6 +118,9 @@ package struct RegistryPlanner: Sendable {
     private static func planImport(
         _ candidate: Candidate, id: Int32, in subject: SchemaSubject, _ state: RegistryState
     ) throws(RegistryError) -> Plan {
+        guard id <= importedIDMax else {
+            throw RegistryError(.notPermitted, "an imported id is at most \(importedIDMax)")
+        }
         let request = candidate.request
         let guid =
             if let stated = request.guid { stated } else {

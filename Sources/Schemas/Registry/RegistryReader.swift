@@ -106,24 +106,45 @@ package struct RegistryReader: Sendable {
     package func dependencies(of references: [StoredSchema.Reference]) throws(RegistryError)
         -> [Schema.Dependency]
     {
-        var (found, seen, size) = ([Schema.Dependency](), Set<String>(), 0)
+        var (unread, found, size) = (try closure(of: references), [Schema.Dependency](), 0)
         func add(_ reference: StoredSchema.Reference) throws(RegistryError) {
-            guard seen.insert("\(reference.id) \(reference.name)").inserted else { return }
-            let schema = state[reference.id].schema
-            let text = try schema.plainText
-            size += text.utf8.count
-            guard seen.count <= Self.dependenciesMax, size <= Self.dependencySizeMax else {
-                throw RegistryError(
-                    .tooLarge,
-                    "a schema may reference at most \(Self.dependenciesMax) others, of "
-                        + "\(Self.dependencySizeMax) bytes in all")
+            guard let id = unread.removeValue(forKey: [reference.name, reference.subject]) else {
+                return
             }
-            for inner in schema.references { try add(inner) }
+            let text = try state[id].schema.plainText
+            size += text.utf8.count
+            guard size <= Self.dependencySizeMax else { throw Self.tooManyDependencies }
+            for inner in state[id].schema.references { try add(inner) }
             found.append(Schema.Dependency(name: reference.name, text: text))
         }
         for reference in references { try add(reference) }
         return found
     }
+
+    /// The ids of all references, by name and subject.
+    ///
+    /// A shared file can be reached in several versions. The nearest one counts, then the latest.
+    private func closure(of references: [StoredSchema.Reference]) throws(RegistryError)
+        -> [[String]: Int32]
+    {
+        var (ids, level) = ([[String]: Int32](), references)
+        while !level.isEmpty {
+            var next: [StoredSchema.Reference] = []
+            for reference in level.sorted(by: { $0.version > $1.version })
+            where ids[[reference.name, reference.subject]] == nil {
+                guard ids.count < Self.dependenciesMax else { throw Self.tooManyDependencies }
+                ids[[reference.name, reference.subject]] = reference.id
+                next += state[reference.id].schema.references
+            }
+            level = next
+        }
+        return ids
+    }
+
+    private static let tooManyDependencies = RegistryError(
+        .tooLarge,
+        "a schema may reference at most \(dependenciesMax) others, of \(dependencySizeMax) bytes in all"
+    )
 
     /// Parses a registered schema.
     package func parse(_ schema: StoredSchema) throws(RegistryError) -> Schema {
@@ -137,7 +158,7 @@ package struct RegistryReader: Sendable {
         do {
             return try Schema(type, text, dependencies: dependencies)
         } catch {
-            throw RegistryError(.invalidSchema, "Invalid \(type.name) schema: \(error)")
+            throw RegistryError(.invalidSchema, "Invalid schema (\(type.name)): \(error)")
         }
     }
 }

@@ -71,6 +71,9 @@ package struct SchemaRequest: Sendable {
             throw RegistryError(
                 .invalidSchema, "the member \"schema\" must be a string with the schema's text")
         }
+        guard body["references"].map({ $0.asArray != nil || $0 == .null }) ?? true else {
+            throw RegistryError(.invalidSchema, "the member \"references\" must be an array")
+        }
         let references = try (body["references"]?.asArray ?? []).map { item throws(RegistryError) in
             guard let name = item["name"]?.asString, let subject = item["subject"]?.asString else {
                 throw RegistryError(

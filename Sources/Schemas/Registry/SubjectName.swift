@@ -50,7 +50,8 @@ package enum VersionName: Sendable, Equatable {
         } else {
             throw RegistryError(
                 .invalidVersion,
-                "a version is 1 to \(Int32.max), or 'latest', not '\(text.prefix(50))'")
+                "The specified version '\(text.prefix(50))' is not a valid version id; use a positive number or 'latest'"
+            )
         }
     }
 }

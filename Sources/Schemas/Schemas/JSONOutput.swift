@@ -55,3 +55,13 @@ extension JSON {
     /// The value of a boolean, which may be quoted.
     var truth: Bool? { asBool ?? asString.flatMap { Bool($0) } }
 }
+
+extension BinaryFloatingPoint where Self: LosslessStringConvertible {
+    /// Parses a number; `nil` if it is too large, unless the text names infinity.
+    init?(finite text: String) {
+        guard let value = Self(text), !value.isInfinite || text.lowercased().contains("inf") else {
+            return nil
+        }
+        self = value
+    }
+}

@@ -7,7 +7,7 @@ struct Walk {
     /// A step without a name counts for the depth only.
     private var steps: [String?] = []
 
-    init(depthMax: Int = 100, steps: Int = 2_000_000) {
+    init(depthMax: Int = 100, steps: Int = 1_000_000) {
         self.depthMax = depthMax
         stepsLeft = steps
     }

@@ -66,9 +66,73 @@ struct CompatibilityTests {
                 ##"{"$ref":"#/$defs/a","$defs":{"a":{"maximum":1}}}"##,
                 ##"{"$ref":"#/$defs/a","$defs":{"a":{"maximum":2}}}"##, false
             ),
+            (
+                #"{"unevaluatedProperties":false}"#,
+                #"{"properties":{"a":{}},"unevaluatedProperties":false}"#, false
+            ),
+            (
+                #"{"properties":{"a":{"type":"null"}},"unevaluatedProperties":false}"#,
+                #"{"unevaluatedProperties":false}"#, true
+            ),
+            (
+                #"{"allOf":[{}],"unevaluatedItems":false}"#,
+                #"{"allOf":[{"prefixItems":[{}]}],"unevaluatedItems":false}"#, false
+            ),
+            (
+                #"{"patternProperties":{"^x":{},"^xy":false}}"#,
+                #"{"patternProperties":{"^x":{}},"additionalProperties":false}"#, false
+            ),
+            (
+                #"{"patternProperties":{"^x":{},"^y":false}}"#,
+                #"{"patternProperties":{"^x":{}},"additionalProperties":false}"#, true
+            ),
+            (#"{"contains":{}}"#, #"{"contains":{},"minContains":0}"#, false),
+            (#"{"maximum":9223372036854775800}"#, #"{"maximum":9223372036854775807}"#, false),
+            (
+                #"{"oneOf":[{"type":"integer"},{"type":"number"}]}"#,
+                #"{"anyOf":[{"type":"integer"},{"type":"number"}]}"#, false
+            ),
+            (
+                ##"{"$dynamicRef":"#a","$defs":{"a":{"$dynamicAnchor":"a","type":"null"}}}"##,
+                ##"{"$dynamicRef":"#a","$defs":{"a":{"$dynamicAnchor":"a"}}}"##, false
+            ),
+            (
+                #"{"$id":"http://h/r","$ref":"a/t","$defs":{"a":{"$id":"a/t","type":"null"},"b":{"$id":"b/t"}}}"#,
+                "{}", false
+            ),
+            (
+                ##"{"$ref":"#/x/list/0","x":{"type":{},"list":[{"type":"null"}]}}"##,
+                #"{"type":"null"}"#, true
+            ),
         ])
     func json(reader: String, writer: String, canRead: Bool) throws {
         #expect(try Self.reason(.json, reader, writer).isEmpty == canRead)
+    }
+
+    @Test("in JSON Schema compares recursive alternatives within its steps")
+    func alternatives() throws {
+        func tree(_ operations: Range<Int>) -> String {
+            let branches = operations.map {
+                ##"{"type":"object","properties":{"args":{"items":{"$ref":"#"}},"op":{"minimum":\##($0),"maximum":\##($0)}}}"##
+            }
+            return #"{"oneOf":[\#(branches.joined(separator: ","))]}"#
+        }
+        #expect(try Self.reason(.json, tree(0..<12), tree(1..<12)) == "")
+        #expect(try Self.reason(.json, tree(1..<12), tree(0..<12)).contains("/op"))
+    }
+
+    @Test("in JSON Schema follows long chains of references")
+    func chain() throws {
+        func chain(endingIn type: String) -> String {
+            let links = (0..<200).map {
+                ##""d\##($0)":{"type":"object","properties":{"next":{"anyOf":[{"$ref":"#/$defs/d\##($0 + 1)"},{"type":"null"}]}}}"##
+            }
+            return
+                ##"{"$ref":"#/$defs/d0","$defs":{\##(links.joined(separator: ",")),"d200":{"type":"\##(type)"}}}"##
+        }
+        let (wide, narrow) = (chain(endingIn: "number"), chain(endingIn: "integer"))
+        #expect(try Self.reason(.json, wide, narrow) == "")
+        #expect(try Self.reason(.json, narrow, wide).contains("does not accept"))
     }
 
     @Test(
@@ -93,6 +157,7 @@ struct CompatibilityTests {
                 "oneof o { bool a = 1; } optional bool b = 2;", false
             ),
             ("oneof o { bool a = 1; }", "optional bool a = 1;", true),
+            ("oneof o { bool b = 2; }", "oneof o { bool a = 1; }", false),
             (
                 "oneof o { bool a = 1; bool b = 2; }", "optional bool a = 1; optional bool b = 2;",
                 false

@@ -103,6 +103,36 @@ struct SchemaTests {
         #expect(parts.text(inFormat: "resolved") == whole.text(isNormal: false))
     }
 
+    @Test(
+        "of Avro may have what its libraries accept, and keep a type outside all namespaces apart")
+    func avroLeniency() throws {
+        let schema = try Schema(
+            .avro,
+            """
+            /* Licence */ {"type": "record", "name": "n.my-record", "doc": "// \\" NaN", "fields": [ // Fields
+              {"name": "a-b", "type": "double", "default": NaN},
+              {"name": "e", "type": {"type": "enum", "name": "E", "namespace": "", "symbols": ["A"]}},
+              {"name": "f", "type": {"type": "fixed", "name": "E", "size": 1}}, {"name": "g", "type": ".E"}]}
+            """)
+        #expect(try Schema(.avro, schema.text(isNormal: false)).identity == schema.identity)
+        let payload = try schema.encode(Array(#"{"e": "A", "f": "x", "g": "A"}"#.utf8))
+        #expect(try Self.json(payload, schema) == #"{"a-b":"NaN","e":"A","f":"x","g":"A"}"#)
+    }
+
+    @Test(
+        "of Avro encode no value as another one",
+        arguments: [#""d": "12,50""#, #""d": 100.00"#, #""d": 0.125"#, #""f": 1e60"#, #""f": "x""#])
+    func avroMismatch(member: String) throws {
+        let decimal = #"{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}"#
+        let fields =
+            #"{"name":"d","type":\#(decimal),"default":"\u0001"},{"name":"f","type":["null","float"]}"#
+        let schema = try Schema(.avro, #"{"type":"record","name":"R","fields":[\#(fields)]}"#)
+        #expect(
+            try Self.json(schema.encode(Array(#"{"f": ""}"#.utf8)), schema)
+                == #"{"d":0.01,"f":null}"#)
+        #expect(throws: SchemaError.self) { try schema.encode(Array("{\(member)}".utf8)) }
+    }
+
     @Test("of Protobuf keep the positions of messages when fields are sorted")
     func positions() throws {
         let schema = try Schema(.protobuf, Self.sample(.protobuf))

@@ -124,9 +124,7 @@ struct ConsumeCommand: Verb {
             // Ctrl-C ends `--follow`, and is not an error.
         }
         session.console.endProgress()
-        if let place = run.printer.firstUndecoded {
-            session.console.say(Listing.printable("note: \(place)"))
-        }
+        if let note = run.printer.undecodedNote { session.console.say(note) }
         if session.output.isFile {
             session.console.remark(HumanText.noun(run.recordCount, "record"))
         }

@@ -39,12 +39,20 @@ struct RecordPrinter: Sendable {
     /// `nil` if keys and values are printed as they are.
     private var decoder: RecordDecoder?
     /// The first record whose bytes were printed without the reason, although it names a schema.
-    private(set) var firstUndecoded: String?
+    private var firstUndecoded: String?
+    private var undecodedCount = 0
 
     /// - Parameter decodes: Whether to decode also in the forms that would otherwise keep the bytes.
     init(_ form: Form, decodes: Bool = false) {
         self.form = form
         decoder = decodes || [.table, .json, .jsonl].contains(form) ? RecordDecoder() : nil
+    }
+
+    /// The note for people about such records; `nil` if there were none.
+    var undecodedNote: String? {
+        let rest =
+            undecodedCount > 1 ? "; -o jsonl has the reasons for \(undecodedCount - 1) more" : ""
+        return firstUndecoded.map { Listing.printable("note: \($0)\(rest)") }
     }
 
     /// Fetches the schemas of the next records.
@@ -67,9 +75,11 @@ struct RecordPrinter: Sendable {
     {
         var (record, problem) = (record, String?.none)
         if decoder != nil, form != .json, form != .jsonl { problem = decode(&record) }
-        if let problem, form != .table, firstUndecoded == nil {
+        if let problem, form != .table {
+            undecodedCount += 1
             firstUndecoded =
-                "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue): \(problem)"
+                firstUndecoded
+                ?? "\(place.topic)[\(place.partition)] @ \(record.offset.rawValue): \(problem)"
         }
         switch form {
         case .raw(let delimiter):

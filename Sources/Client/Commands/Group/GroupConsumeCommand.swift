@@ -97,9 +97,7 @@ struct GroupConsumeCommand: Verb {
             // Ctrl-C is the normal way to leave, and is not an error.
             session.output.writeNow(printer.closing)
         }
-        if let place = printer.firstUndecoded {
-            session.console.say(Listing.printable("note: \(place)"))
-        }
+        if let note = printer.undecodedNote { session.console.say(note) }
     }
 
     private func print(

@@ -27,6 +27,14 @@ struct SchemaAddCommand: Verb {
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
 
+    func check() throws(Fault) {
+        // Text that does not parse has no version either.
+        guard let name = try? SubjectVersion(subject), name.version != 0 else { return }
+        throw Fault(
+            .invalidUsage, "the registry chooses the version",
+            hint: "cordwood schema add \(ShellWord.quoted(name.subject)) FILE")
+    }
+
     func perform(in session: Session) async throws {
         var request = Cordwood_V1_RegisterSchemaRequest()
         (request.subject, request.schema, request.normalize) = (
@@ -72,15 +80,23 @@ struct SchemaCheckCommand: Verb {
         var request = Cordwood_V1_CheckSchemaRequest()
         (request.subject, request.version) = (subject.subject, subject.version)
         request.schema = try await source.read(in: session)
-        let conflicts = try await connection.withClient(in: session) { [request] in
-            try await $0.checkSchema(request)
+        let (conflicts, isFirst) = try await connection.withClient(in: session) {
+            [request] client in
+            (
+                try await client.checkSchema(request),
+                try await client.describeSubject(request.subject).versions.allSatisfy(\.deleted)
+            )
         }
         guard conflicts.isEmpty else {
             throw Fault(
                 .invalidArgument, conflicts.joined(separator: "; "),
                 hint: "Change the schema, or see `cordwood schema level`.")
         }
-        session.console.say(Listing.printable("compatible with \(subject.subject)"))
+        let verdict =
+            isFirst
+            ? "valid; \(subject.subject) has no versions to compare with"
+            : "compatible with \(subject.subject)"
+        session.console.say(Listing.printable(verdict))
     }
 }
 
@@ -149,6 +165,9 @@ struct SchemaLevelCommand: Verb {
     @Option(help: ArgumentHelp("The new level.", valueName: "level"))
     var set: String?
 
+    @Option(help: "The new mode: READWRITE, READONLY or IMPORT.")
+    var mode: String?
+
     @Flag(help: "Return to the registry's level, or to the default.")
     var reset = false
 
@@ -156,17 +175,23 @@ struct SchemaLevelCommand: Verb {
     @OptionGroup var connection: ClientOptions
 
     func check() throws(Fault) {
+        guard subject != "" else {
+            throw Fault(
+                .invalidUsage, "the subject is empty", hint: "Omit it for the registry's level.")
+        }
         guard set != nil, reset || set == "" else { return }
         throw Fault(.invalidUsage, "--set needs a level, and excludes --reset", hint: "--set FULL")
     }
 
     func perform(in session: Session) async throws {
         let found = try await connection.withClient(in: session) { client in
-            guard set != nil || reset else {
+            guard set != nil || reset || mode != nil else {
                 return try await client.describeSubject(subject ?? "")
             }
             var request = Cordwood_V1_ConfigureSubjectRequest()
-            (request.subject, request.level) = (subject ?? "", set ?? "")
+            request.subject = subject ?? ""
+            if set != nil || reset { request.level = set ?? "" }
+            if let mode { request.mode = mode }
             return try await client.configureSubject(request)
         }
         let row: [Listing.Field] = [

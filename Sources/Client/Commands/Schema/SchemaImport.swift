@@ -31,12 +31,24 @@ struct SchemaImport {
     /// Sets IMPORT mode, once the source has answered.
     func begin(isForced: Bool) async throws {
         _ = try await source.get(["subjects"], required: true)
+        let isCopy = isForced ? true : try await hasOnlyCopies()
         do {
-            try await setMode("IMPORT", isForced: isForced)
-        } catch var error as CordwoodError where error.code == .invalidArgument && !isForced {
-            error.hint = "Add --force if these schemas are from the same source, or have other ids."
+            try await setMode("IMPORT", isForced: isCopy)
+        } catch var error as CordwoodError where error.code == .invalidArgument && !isCopy {
+            error.hint = "Add --force if their ids and versions do not collide with the source's."
             throw error
         }
+    }
+
+    /// Whether the latest version of each subject here is the source's, as after an earlier import.
+    private func hasOnlyCopies() async throws -> Bool {
+        for subject in try await client.allSubjects(includingDeleted: false) {
+            guard let latest = subject.versions.last else { continue }
+            let found = try await source.get(
+                ["subjects", subject.name, "versions", "\(latest.version)"], deleted: true)
+            guard found?["id"]?.asInteger == Int(latest.id) else { return false }
+        }
+        return true
     }
 
     func finish() async throws { try await setMode("READWRITE", isForced: false) }
@@ -62,6 +74,8 @@ struct SchemaImport {
         // In this order, a version that is added in between does not look deleted.
         let all = try await versions(of: subject, deleted: true)
         let live = Set(try await versions(of: subject, deleted: false))
+        // After a permanent deletion, the source gives its highest numbers again.
+        if let highest = known[subject]?.intersection(all).max() { known[subject]?.remove(highest) }
         for version in all { try await copy(subject, version, depth: 0) }
         let own = try await client.describeSubject(subject)
         for version in own.versions

@@ -81,7 +81,9 @@ struct SchemaImportCommand: Verb {
             throw Fault(
                 .invalidArgument,
                 "\(HumanText.noun(result.failures.count, "subject")) could not be imported",
-                hint: "Resolve the reasons above, and repeat the command.")
+                hint:
+                    "Resolve the reasons above, and repeat the command; or give up on them with `cordwood schema level --mode READWRITE`."
+            )
         }
     }
 }

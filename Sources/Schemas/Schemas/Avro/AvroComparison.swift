@@ -29,6 +29,7 @@ struct AvroComparison {
     ) throws(SchemaError) {
         try walk.enter(step)
         let (read, written) = (reader.nodes[readerIndex], writer.nodes[writerIndex])
+        let pair = Assumptions.Pair(reader: readerIndex, writer: writerIndex)
         if written.kind == .union {
             for (number, branch) in written.children.enumerated() {
                 try compare(readerIndex, branch, hint: number)
@@ -39,8 +40,13 @@ struct AvroComparison {
             throw walk.error("\(written.name.quoted) cannot be read as \(read.name.quoted)")
         } else if read.kind == .array || read.kind == .map {
             try compare(read.children[0], written.children[0], at: "*")
-        } else if read.kind.isNamed, assumed.add(readerIndex, writerIndex) {
-            try compareContent(read, written)
+        } else if read.kind.isNamed, try assumed.begin(pair) {
+            do {
+                try compareContent(read, written)
+            } catch {
+                assumed.fail(pair, with: error)
+                throw error
+            }
         }
         walk.leave()
     }
@@ -48,7 +54,7 @@ struct AvroComparison {
     private mutating func findBranch(
         of union: Node, for writerIndex: Int, from hint: Int
     ) throws(SchemaError) {
-        let (written, depth, mark) = (writer.nodes[writerIndex], walk.depth, assumed.count)
+        let (written, depth) = (writer.nodes[writerIndex], walk.depth)
         var failure: SchemaError?
         for number in union.children.indices {
             try walk.spend(1)
@@ -58,7 +64,6 @@ struct AvroComparison {
                 return try compare(branch, writerIndex)
             } catch {
                 try walk.back(to: depth, after: error)
-                assumed.withdraw(after: mark)
                 failure = failure ?? error
             }
         }

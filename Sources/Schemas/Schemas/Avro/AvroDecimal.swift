@@ -24,8 +24,8 @@ enum AvroDecimal {
         return (first >= 0x80 ? "-" : "") + String(decoding: digits.reversed(), as: UTF8.self)
     }
 
-    /// The fewest bytes for a number; `nil` if it has an exponent, or digits that the scale drops.
-    static func bytes(of text: String, scale: Int) -> [UInt8]? {
+    /// The fewest bytes for a number; `nil` if it has an exponent, or too many digits.
+    static func bytes(of text: String, precision: Int, scale: Int) -> [UInt8]? {
         let isNegative = text.utf8.first == UInt8(ascii: "-")
         let parts = Array(text.utf8.dropFirst(isNegative ? 1 : 0))
             .split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
@@ -33,6 +33,7 @@ enum AvroDecimal {
         let padding = [UInt8](repeating: 0x30, count: max(0, scale - fraction.count))
         let digits = Array(parts[0]) + fraction.prefix(scale) + padding
         guard !parts[0].isEmpty, digits.count <= digitsMax + 1,
+            digits.drop(while: { $0 == 0x30 }).count <= precision,
             digits.allSatisfy({ $0 &- 0x30 < 10 }),
             fraction.dropFirst(scale).allSatisfy({ $0 == 0x30 })
         else { return nil }

@@ -8,6 +8,8 @@ struct AvroEncoder {
 
     private let nodes: [Node]
     private var output: [UInt8] = []
+    /// Whether the value comes from the schema, where a decimal is a string of its bytes.
+    private var isInDefault = false
     private var walk = Walk(depthMax: 300, steps: 20_000_000)
 
     private init(_ schema: AvroSchema) { nodes = schema.nodes }
@@ -55,12 +57,15 @@ struct AvroEncoder {
     private mutating func encodeScalar(_ value: JSON, _ node: Node) -> Bool {
         let number = value.numberText ?? ""
         switch node.kind {
-        case .null: return value == .null
+        // CSV has an empty cell for null.
+        case .null: return value == .null || value == .string("")
         case .boolean: return value.truth.map { output.append($0 ? 1 : 0) } != nil
         case .int: return Int32(number).map { output.appendZigZag(Int64($0)) } != nil
         case .long: return Int64(number).map { output.appendZigZag($0) } != nil
-        case .float: return Float(number).map { output.appendLittleEndian($0.bitPattern) } != nil
-        case .double: return Double(number).map { output.appendLittleEndian($0.bitPattern) } != nil
+        case .float:
+            return Float(finite: number).map { output.appendLittleEndian($0.bitPattern) } != nil
+        case .double:
+            return Double(finite: number).map { output.appendLittleEndian($0.bitPattern) } != nil
         case .string: return value.asString.map { appendSized(Array($0.utf8)) } != nil
         case .enumeration:
             let index = value.asString.flatMap { node.symbols.firstIndex(of: $0) }
@@ -74,7 +79,10 @@ struct AvroEncoder {
         for field in node.fields {
             let isNullable = nodes[field.type].children.contains { nodes[$0].kind == .null }
             let absent = nodes[field.type].kind == .union && isNullable ? JSON.null : nil
-            guard let value = values.removeValue(forKey: field.name) ?? field.defaultValue ?? absent
+            let (given, wasInDefault) = (values.removeValue(forKey: field.name), isInDefault)
+            isInDefault = wasInDefault || given == nil
+            defer { isInDefault = wasInDefault }
+            guard let value = given ?? field.defaultValue ?? absent
             else { throw walk.error("the field is missing, and has no default", at: field.name) }
             try encode(value, as: field.type, at: field.name)
         }
@@ -112,17 +120,20 @@ struct AvroEncoder {
 
     private func bytes(of value: JSON, _ node: Node) throws(SchemaError) -> [UInt8] {
         var bytes: [UInt8]
-        if let scale = node.scale, let text = value.numberText,
-            let number = AvroDecimal.bytes(of: text, scale: scale)
+        let precision = JSON.object(node.attributes)["precision"]?.asInteger ?? 0
+        if let scale = node.scale, let text = isInDefault ? value.asNumeral : value.numberText,
+            let number = AvroDecimal.bytes(of: text, precision: precision, scale: scale)
         {
             let padding = min(max(0, node.size - number.count), AvroDecimal.digitsMax)
             bytes = [UInt8](repeating: AvroDecimal.sign(of: number[...]), count: padding) + number
         } else if let text = value.asString?.unicodeScalars, text.allSatisfy({ $0.value < 256 }),
-            node.scale == nil || value.asString.flatMap({ Double($0) }) == nil
+            node.scale == nil || isInDefault
         {
             bytes = text.map { UInt8($0.value) }
         } else {
-            let decimal = node.scale.map { "a decimal with at most \($0) digits after the point" }
+            let decimal = node.scale.map {
+                "a decimal of at most \(precision) digits, \($0) of them after a point"
+            }
             throw mismatch(value, decimal ?? "a string of the code points 0 to 255")
         }
         guard node.kind != .fixed || bytes.count == node.size else {

@@ -11,7 +11,7 @@ struct AvroParser {
     private var schema = AvroSchema()
     /// The named types by full name, and the primitive types without attributes.
     private var types: [String: Int] = [:]
-    private var walk = Walk()
+    private var walk = Walk(steps: 2_000_000)
 
     static func parse(_ text: String, _ dependencies: [Schema.Dependency]) throws(SchemaError)
         -> AvroSchema
@@ -30,7 +30,8 @@ struct AvroParser {
 
     private mutating func read(_ text: String) throws(SchemaError) {
         schema.firstOwn = schema.nodes.count
-        schema.root = try JSON.reading(Array(text.utf8)) { json throws(SchemaError) in
+        schema.root = try JSON.reading(LenientJSON.strict(Array(text.utf8))) {
+            json throws(SchemaError) in
             try type(json, in: "")
         }
     }
@@ -207,13 +208,13 @@ struct AvroParser {
         return aliases
     }
 
-    /// Letters beyond ASCII are valid, as in the Java library.
+    /// Letters beyond ASCII are valid, as in the Java library, and so is '-', as in Python's.
     private func check(_ name: String, at member: String) throws(SchemaError) {
         guard name.first?.isNumber == false,
-            name.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "_" })
+            name.allSatisfy({ $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" })
         else {
             throw walk.error(
-                "\(name.quoted) is not a name of letters, digits and '_' that begins with no digit",
+                "\(name.quoted) is not a name of letters, digits, '_' and '-' that begins with no digit",
                 at: member)
         }
     }

@@ -18,6 +18,7 @@ struct AvroPrinter {
 
     private let schema: AvroSchema
     private let form: Form
+    private let names: Set<String>
     private var seen: Set<Int> = []
     /// The named types in the order of their first use.
     private var used: [Int] = []
@@ -29,6 +30,7 @@ struct AvroPrinter {
     private init(_ schema: AvroSchema, _ form: Form) {
         self.schema = schema
         self.form = form
+        names = Set(schema.nodes.map(\.name))
     }
 
     static func text(of schema: AvroSchema, isNormal: Bool) -> String {
@@ -64,7 +66,11 @@ struct AvroPrinter {
         }
         let (own, name) = node.name.qualifierAndName
         let isShort = isAsWritten && own == namespace && AvroSchema.Kind(rawValue: name) == nil
-        return .string(isShort ? name : node.name)
+        // A name without a namespace would mean the one in the enclosing namespace.
+        let isHidden =
+            own.isEmpty && !namespace.isEmpty && form != .flat
+            && names.contains(namespace.qualifying(name))
+        return .string(isShort ? name : isHidden ? ".\(name)" : node.name)
     }
 
     private mutating func definition(_ index: Int, in outer: String) -> JSON {

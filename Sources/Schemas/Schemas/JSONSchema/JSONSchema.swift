@@ -17,6 +17,25 @@ struct JSONSchema: Sendable {
         var maps: [String: [String: Int]] = [:]
         /// The target of `$ref`.
         var target: Int?
+        /// The steps that comparing the node takes, apart from its subschemas.
+        var weight = 0
+
+        /// The target of a `$ref` that has no constraints beside it.
+        var alias: Int? {
+            guard let target, lists.isEmpty,
+                maps.keys.allSatisfy(["definitions", "$defs"].contains),
+                values.keys.allSatisfy({
+                    $0.hasPrefix("$") || ["title", "description", "default"].contains($0)
+                })
+            else { return nil }
+            return target
+        }
+
+        /// The subschemas that apply to the same value as the node.
+        var applied: [Int] {
+            ["allOf", "anyOf", "oneOf", "if", "then", "else"].flatMap { lists[$0] ?? [] }
+                + (maps["dependentSchemas"] ?? [:]).values.sorted() + [target].compactMap { $0 }
+        }
 
         /// The subschema of a keyword; a missing one accepts everything.
         subscript(keyword: String) -> Int { lists[keyword]?.first ?? JSONSchema.anything }

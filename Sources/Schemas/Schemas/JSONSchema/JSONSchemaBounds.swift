@@ -33,11 +33,15 @@ struct JSONSchemaBounds {
         }
         if types.contains("number") || types.contains("integer") { narrower += narrowerNumbers }
         let fixed = [
-            ("string", "pattern"), ("array", "uniqueItems"), ("array", "minContains"),
+            ("string", "pattern"), ("array", "uniqueItems"),
             ("array", "maxContains"), ("object", "dependentRequired"),
         ]
         narrower += fixed.filter { types.contains($0.0) }.map(\.1).filter(isChanged)
-        narrower += ["$dynamicRef", "$recursiveRef"].filter(isChanged)
+        if read.lists["contains"] != nil,
+            number("minContains", of: read) ?? 1 > number("minContains", of: written) ?? 1
+        {
+            narrower.append("minContains")
+        }
         return narrower.first.map { "the reader's \"\($0)\" is new or more restrictive" }
     }
 
@@ -54,10 +58,18 @@ struct JSONSchemaBounds {
     private var narrowerNumbers: [String] {
         var narrower: [String] = []
         for (name, sign) in [("Minimum", 1.0), ("Maximum", -1.0)] {
-            func bound(of node: JSONSchema.Node) -> (Double, Int) {
-                let inclusive = number(name.lowercased(), of: node).map { (sign * $0, 0) }
-                let exclusive = number("exclusive\(name)", of: node).map { (sign * $0, 1) }
-                return [inclusive, exclusive].compactMap { $0 }.max(by: <) ?? (-.infinity, 0)
+            // Integers of 64 bits can differ and be the same double.
+            func bound(of node: JSONSchema.Node) -> (Double, Int128, Int) {
+                let bounds = [name.lowercased(), "exclusive\(name)"].enumerated().compactMap {
+                    rank, keyword in
+                    number(keyword, of: node).map { value in
+                        let exact =
+                            node.values[keyword]?.asNumeral.flatMap { Int128($0) } ?? Int128(
+                                exactly: value) ?? 0
+                        return (sign * value, sign > 0 ? exact : 0 &- exact, rank)
+                    }
+                }
+                return bounds.max(by: <) ?? (-.infinity, 0, 0)
             }
             if bound(of: read) > bound(of: written) { narrower.append(name.lowercased()) }
         }

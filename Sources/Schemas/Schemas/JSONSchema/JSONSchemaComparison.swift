@@ -5,7 +5,8 @@ internal import Expressions
 
 /// Decides whether one JSON Schema accepts all values of another one, keyword by keyword.
 ///
-/// As in Confluent's registry, `oneOf` counts as `anyOf`, and a required property may have a default.
+/// As in Confluent's registry, the branches of a `oneOf` are taken to exclude each other, and a required
+/// property may have a default.
 struct JSONSchemaComparison {
     private typealias Node = JSONSchema.Node
 
@@ -19,28 +20,60 @@ struct JSONSchemaComparison {
     private let nodes: [Node]
     private var walk = Walk(depthMax: 400)
     private var assumed = Assumptions()
+    /// The pairs that lay too deep in a chain of references, and count as compatible until their turn.
+    private var postponed: [Assumptions.Pair] = []
 
     static func check(_ reader: JSONSchema, _ writer: JSONSchema) throws(SchemaError) {
         let shift = reader.nodes.count
         var comparison = JSONSchemaComparison(
             reader.nodes + writer.nodes.map { $0.moved(by: shift) })
-        try comparison.compare(reader.root, writer.root + shift)
+        repeat {
+            try comparison.compare(reader.root, writer.root + shift)
+        } while try !comparison.comparePostponed()
     }
 
     private init(_ nodes: [Node]) { self.nodes = nodes }
 
+    /// Returns whether all are compatible; otherwise the comparison starts again, and knows a failure.
+    private mutating func comparePostponed() throws(SchemaError) -> Bool {
+        while let pair = postponed.popLast() {
+            do {
+                try compare(pair, at: "…")
+            } catch {
+                try walk.back(to: 0, after: error)
+                assumed.withdrawAll()
+                postponed = []
+                return false
+            }
+        }
+        return true
+    }
+
     private mutating func compare(_ reader: Int, _ writer: Int, at step: String? = nil)
         throws(SchemaError)
     {
-        guard assumed.add(reader, writer) else { return try walk.spend(1) }
-        try walk.enter(step)
-        let writers = try parts(of: writer)
-        for part in try parts(of: reader) {
-            try anyOf(writers) { written, this throws(SchemaError) in
-                try this.compare(part, written)
+        // All references to a definition share one comparison.
+        let pair = Assumptions.Pair(
+            reader: nodes[reader].alias ?? reader, writer: nodes[writer].alias ?? writer)
+        try walk.spend(1)
+        guard try assumed.begin(pair) else { return }
+        if walk.depth > 300 { postponed.append(pair) } else { try compare(pair, at: step) }
+    }
+
+    private mutating func compare(_ pair: Assumptions.Pair, at step: String?) throws(SchemaError) {
+        do {
+            try walk.enter(step)
+            let writers = try parts(of: pair.writer)
+            for part in try parts(of: pair.reader) {
+                try anyOf(writers) { written, this throws(SchemaError) in
+                    try this.compare(part, written)
+                }
             }
+            walk.leave()
+        } catch {
+            assumed.fail(pair, with: error)
+            throw error
         }
-        walk.leave()
     }
 
     // MARK: Combinations
@@ -49,7 +82,7 @@ struct JSONSchemaComparison {
     private enum Part {
         /// The keywords of a node, without its combinations.
         case plain(Node)
-        case choice([Int])
+        case choice([Int], isExclusive: Bool)
     }
 
     /// Flattens `$ref` and `allOf`; parts with a type come first, since they give the best reasons.
@@ -61,7 +94,9 @@ struct JSONSchemaComparison {
             guard seen.insert(next).inserted else { continue }
             let node = nodes[next]
             pending += (node.lists["allOf"] ?? []) + [node.target].compactMap { $0 }
-            choices += ["anyOf", "oneOf"].compactMap { node.lists[$0].map(Part.choice) }
+            choices += ["anyOf", "oneOf"].compactMap { keyword in
+                node.lists[keyword].map { .choice($0, isExclusive: keyword == "oneOf") }
+            }
             if node.values["type"] == nil {
                 others.append(.plain(node))
             } else {
@@ -75,11 +110,15 @@ struct JSONSchemaComparison {
         try walk.enter()
         switch (read, written) {
         case (.plain(let read), .plain(let written)): try compare(read, written)
-        case (_, .choice(let branches)):
+        case (.choice(let own, true), .choice(let branches, false))
+        where own.count > 1 && branches.count > 1:
+            throw walk.error("the reader has \"oneOf\" where the writer has \"anyOf\"")
+        case (_, .choice(let branches, _)):
             for (number, branch) in branches.enumerated() {
                 try compare(read, branch: branch, number)
             }
-        case (.choice(let branches), .plain(let written)):
+        case (.choice(let branches, _), .plain(let written)):
+            try walk.spend(written.weight)
             for type in written.types {
                 var single = written
                 single.values["type"] = .string(type)
@@ -96,7 +135,8 @@ struct JSONSchemaComparison {
     /// Compares a branch of the writer's choice, first with the reader's branch of that number.
     private mutating func compare(_ read: Part, branch: Int, _ number: Int) throws(SchemaError) {
         var candidates: [Int?] = [nil]
-        if case .choice(let own) = read, !own.isEmpty {
+        if case .choice(let own, _) = read, !own.isEmpty {
+            try walk.spend(own.count / 16)
             candidates = own.indices.map { own[($0 + number) % own.count] } + candidates
         }
         try anyOf(candidates) { candidate, this throws(SchemaError) in
@@ -111,14 +151,13 @@ struct JSONSchemaComparison {
     private mutating func anyOf<Element>(
         _ elements: [Element], _ attempt: (Element, inout Self) throws(SchemaError) -> Void
     ) throws(SchemaError) {
-        let (depth, mark) = (walk.depth, assumed.count)
+        let depth = walk.depth
         var failure: SchemaError?
         for element in elements {
             do {
                 return try attempt(element, &self)
             } catch {
                 try walk.back(to: depth, after: error)
-                assumed.withdraw(after: mark)
                 if error.path.count > failure?.path.count ?? -1 { failure = error }
             }
         }
@@ -144,7 +183,27 @@ struct JSONSchemaComparison {
             }
             try compare(read[keyword], written[keyword], at: keyword)
             try compare(written[keyword], read[keyword], at: keyword)
+            guard keyword.hasPrefix("unevaluated"),
+                let lost = try evaluated(by: written).subtracting(evaluated(by: read)).min()
+            else { continue }
+            throw walk.error("the reader leaves \(lost) to \"\(keyword)\"")
         }
+    }
+
+    /// The properties and items that a node declares, also in its combinations.
+    private mutating func evaluated(by root: Node) throws(SchemaError) -> Set<String> {
+        var (pending, seen, found) = ([root], Set<Int>(), Set<String>())
+        while let node = pending.popLast() {
+            let names = ["properties", "patternProperties"].flatMap { node.maps[$0] ?? [:] }
+            let items = (node.lists["prefixItems"] ?? []).indices.map { "item \($0)" }
+            let rests = ["additionalProperties", "items", "contains"].filter {
+                node.lists[$0] != nil
+            }
+            try walk.spend(1 + names.count + items.count)
+            found.formUnion(names.map(\.key.quoted) + items + rests)
+            pending += node.applied.filter { seen.insert($0).inserted }.map { nodes[$0] }
+        }
+        return found
     }
 
     private mutating func compareItems(_ read: Node, _ written: Node) throws(SchemaError) {
@@ -159,7 +218,11 @@ struct JSONSchemaComparison {
 
     private mutating func compareProperties(_ read: Node, _ written: Node) throws(SchemaError) {
         let (own, other) = (read.maps["properties"] ?? [:], written.maps["properties"] ?? [:])
-        for name in Set(own.keys).union(other.keys).sorted() {
+        // Constants first: they tell the branches of a choice apart.
+        let names = Set(own.keys).union(other.keys).sorted()
+        let isConstant = names.map { own[$0].map { nodes[$0].values["enum"] != nil } == true }
+        try walk.spend(names.count)
+        for (name, _) in zip(names, isConstant).sorted(by: { $0.1 && !$1.1 }) {
             let writers = try schemas(ofProperty: name, in: written, ifUnsure: false)
             for reader in try schemas(ofProperty: name, in: read, ifUnsure: true) {
                 if other[name] == nil, writers == [JSONSchema.anything] {
@@ -179,10 +242,35 @@ struct JSONSchemaComparison {
         let rest = "additionalProperties"
         try compareEntries("patternProperties", read, written, else: (read[rest], written[rest]))
         try compare(read[rest], written[rest], at: rest)
+        // A new pattern may match the names of the writer's patterns.
+        let patterns = [read, written].map { ($0.maps["patternProperties"] ?? [:]).sorted(by: <) }
+        try walk.spend(patterns[0].count * patterns[1].count)
+        for (pattern, reader) in patterns[0] {
+            for (other, writer) in patterns[1]
+            where written.maps["patternProperties"]?[pattern] == nil
+                && Self.mayOverlap(pattern, other)
+            {
+                try compare(reader, writer, at: pattern)
+            }
+        }
         for keyword in ["dependencies", "dependentSchemas"] {
             let anything = JSONSchema.anything
             try compareEntries(keyword, read, written, else: (anything, anything))
         }
+    }
+
+    /// Whether two patterns may match one name: unless they are anchored with different beginnings.
+    private static func mayOverlap(_ one: String, _ other: String) -> Bool {
+        let starts = [one, other].map { pattern in
+            guard pattern.hasPrefix("^"), !pattern.contains("|") else { return Substring() }
+            let start = pattern.dropFirst().prefix {
+                $0.isLetter || $0.isNumber || "-_".contains($0)
+            }
+            // A quantifier applies to the last character.
+            return "*?{".contains(pattern[start.endIndex...].first ?? " ")
+                ? start.dropLast() : start
+        }
+        return starts[0].hasPrefix(starts[1]) || starts[1].hasPrefix(starts[0])
     }
 
     /// Explains the most common refusal, which surprises people.
@@ -226,11 +314,6 @@ struct JSONSchemaComparison {
 }
 
 extension JSONSchema.Node {
-    /// The steps that comparing the node takes, apart from its subschemas.
-    fileprivate var weight: Int {
-        (values["enum"]?.text.utf8.count ?? 0) / 16 + (values["required"]?.asArray?.count ?? 0)
-    }
-
     fileprivate func moved(by shift: Int) -> Self {
         var node = self
         node.lists = lists.mapValues { $0.map { $0 + shift } }

@@ -10,10 +10,12 @@ struct JSONSchemaParser {
     private struct Link {
         var node: Int
         var address: String
-        /// The nearest enclosing subschema with an `$id`, or the document.
-        var base: Int
+        var base: Base
         var place: Walk
     }
+
+    /// The nearest enclosing subschema with an `$id`, or the document.
+    private typealias Base = (node: Int, address: String)
 
     private static let singles: Set = [
         "additionalProperties", "additionalItems", "items", "contains", "propertyNames", "not",
@@ -29,11 +31,17 @@ struct JSONSchemaParser {
         "minProperties", "maxProperties", "minContains", "maxContains",
     ]
 
+    /// The keywords of any size that a comparison reads.
+    private static let compared: Set = [
+        "type", "enum", "const", "required", "dependentRequired", "pattern",
+    ]
+
     private var schema = JSONSchema()
-    private var walk = Walk()
+    private var walk = Walk(steps: 2_000_000)
     private var links: [Link] = []
-    /// The subschemas by the name of their reference, their `$id`, or `#` and their anchor.
-    private var named: [String: Int] = [:]
+    private var addresses = SchemaAddresses()
+    /// The subschemas by their base and anchor, or by the place that a pointer has led to.
+    private var anchors: [String: Int] = [:]
     private var document = JSONSchema.anything
 
     static func parse(_ text: String, _ dependencies: [Schema.Dependency]) throws(SchemaError)
@@ -42,21 +50,21 @@ struct JSONSchemaParser {
         var parser = JSONSchemaParser()
         for dependency in dependencies {
             do {
-                try parser.read(dependency.text)
+                try parser.read(dependency.text, at: dependency.name)
             } catch {
                 throw error.within(dependency.name)
             }
-            parser.name(parser.schema.root, dependency.name)
+            parser.addresses.add(dependency.name, for: parser.schema.root)
             parser.schema.referenced.append(.init(dependency.name, parser.schema.source))
         }
-        try parser.read(text)
+        try parser.read(text, at: "")
         return parser.schema
     }
 
-    private mutating func read(_ text: String) throws(SchemaError) {
+    private mutating func read(_ text: String, at address: String) throws(SchemaError) {
         try JSON.reading(Array(text.utf8)) { json throws(SchemaError) in
             document = schema.nodes.count
-            schema.root = try subschema(json, base: document)
+            schema.root = try subschema(json, base: (document, address))
             schema.source = json
             while let link = links.popLast() {
                 guard let target = try resolve(link) else {
@@ -69,7 +77,7 @@ struct JSONSchemaParser {
         }
     }
 
-    private mutating func subschema(_ json: JSON, base outer: Int, at step: String? = nil)
+    private mutating func subschema(_ json: JSON, base outer: Base, at step: String? = nil)
         throws(SchemaError) -> Int
     {
         try walk.enter(step)
@@ -80,22 +88,30 @@ struct JSONSchemaParser {
         var (node, base) = (Node(isNever: json.asBool == false), outer)
         schema.nodes.append(node)
         if let id = (json["$id"] ?? json["id"])?.asString {
-            name(index, id)
-            if !id.hasPrefix("#") { base = index }
+            let address = SchemaAddresses.resolve(
+                String(id.prefix { $0 != "#" }), from: base.address)
+            if id.hasPrefix("#") {
+                anchors["\(base.node)\(id)"] = index
+            } else {
+                base = (index, address)
+            }
+            if base.node == index { addresses.add(address, for: index) }
         }
         for keyword in ["$anchor", "$dynamicAnchor"] {
-            if let anchor = json[keyword]?.asString { name(index, "#\(anchor)") }
+            if let anchor = json[keyword]?.asString { anchors["\(base.node)#\(anchor)"] = index }
         }
         for member in json.asObject ?? [] { try add(member, to: &node, base: base) }
-        if let address = json["$ref"]?.asString {
+        let address = (json["$ref"] ?? json["$dynamicRef"] ?? json["$recursiveRef"])?.asString
+        if let address {
             links.append(Link(node: index, address: address, base: base, place: walk))
         }
-        schema.nodes[index] = node.inLatestDraft(hasTuple: json["items"]?.asArray != nil)
+        schema.nodes[index] = node.inLatestDraft(
+            hasTuple: json["items"]?.asArray != nil, hasReference: address != nil)
         walk.leave()
         return index
     }
 
-    private mutating func add(_ member: JSON.Member, to node: inout Node, base: Int)
+    private mutating func add(_ member: JSON.Member, to node: inout Node, base: Base)
         throws(SchemaError)
     {
         let (keyword, value) = (member.name, member.value)
@@ -123,6 +139,7 @@ struct JSONSchemaParser {
             throw walk.error("\"\(keyword)\" must be \(expected)", at: keyword)
         } else {
             node.values[keyword] = value
+            if Self.compared.contains(keyword) { node.weight += value.text.utf8.count / 8 }
         }
     }
 
@@ -143,44 +160,37 @@ struct JSONSchemaParser {
 
     // MARK: References
 
-    /// Relative addresses are matched by their last part, since references have arbitrary names.
-    private mutating func name(_ index: Int, _ address: String) {
-        let plain = address.hasSuffix("#") ? String(address.dropLast()) : address
-        named[plain] = index
-        named[Self.lastPart(of: plain)] = index
-    }
-
-    private static func lastPart(of address: String) -> String {
-        "/" + (address.split(separator: "/").last ?? "")
-    }
-
     private mutating func resolve(_ link: Link) throws(SchemaError) -> Int? {
         let address = String(link.address.prefix { $0 != "#" })
         let fragment = Self.unescaped(link.address.drop { $0 != "#" }.dropFirst())
         let bases =
             address.isEmpty
-            ? [link.base, document]
-            : [named[address] ?? named[Self.lastPart(of: address)]].compactMap { $0 }
+            ? [link.base.node, document]
+            : [addresses.node(at: address, from: link.base.address)].compactMap { $0 }
         guard !bases.isEmpty else {
             let isMetaSchema = ["http", "https"].contains {
                 address.hasPrefix("\($0)://json-schema.org/")
             }
             return isMetaSchema ? JSONSchema.anything : nil
         }
-        guard fragment.isEmpty || fragment.hasPrefix("/") else { return named["#\(fragment)"] }
+        guard fragment.isEmpty || fragment.hasPrefix("/") else {
+            return bases.compactMap { anchors["\($0)#\(fragment)"] }.first
+        }
         let steps = fragment.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
             .map(Self.unescapedStep)
         for base in bases {
-            if let target = try follow(steps[...], from: base) { return target }
+            if let target = try follow(steps[...], from: (base, link.base.address)) {
+                return target
+            }
         }
         return nil
     }
 
-    /// Follows a JSON pointer (RFC 6901), and reads objects under unknown keywords on the way.
-    private mutating func follow(_ pointer: ArraySlice<String>, from base: Int) throws(SchemaError)
+    /// Follows a JSON pointer (RFC 6901).
+    private mutating func follow(_ pointer: ArraySlice<String>, from base: Base) throws(SchemaError)
         -> Int?
     {
-        var (steps, index) = (pointer, base)
+        var (steps, index) = (pointer, base.node)
         while let keyword = steps.popFirst() {
             let node = schema.nodes[index]
             var next: Int?
@@ -194,13 +204,34 @@ struct JSONSchemaParser {
                 steps.removeFirst()
             } else if let child = node.lists[keyword]?.first {
                 next = child
-            } else if let value = node.values[keyword], value.asObject != nil {
-                next = try subschema(value, base: base)
-                schema.nodes[index].lists[keyword] = next.map { [$0] }
+            } else if let value = node.values[keyword] {
+                return try subschema(at: steps, in: value, named: "\(index)/\(keyword)", base: base)
             }
             guard let next else { return nil }
             index = next
         }
+        return index
+    }
+
+    /// Reads a subschema under an unknown keyword, such as OpenAPI's `components`, once.
+    private mutating func subschema(
+        at steps: ArraySlice<String>, in root: JSON, named name: String, base: Base
+    )
+        throws(SchemaError) -> Int?
+    {
+        let key = ([name] + steps).joined(separator: "/")
+        if let known = anchors[key] { return known }
+        var value = root
+        for step in steps {
+            try walk.spend((value.asObject?.count ?? 0) / 16)
+            let item = Int(step).flatMap { $0 < 0 ? nil : value.asArray?.dropFirst($0).first }
+            guard let next = value[step] ?? item else { return nil }
+            value = next
+        }
+        guard value.asObject != nil || value.asBool != nil else { return nil }
+        try walk.spend(value.text.utf8.count / 2)
+        let index = try subschema(value, base: base)
+        anchors[key] = index
         return index
     }
 
@@ -230,11 +261,19 @@ struct JSONSchemaParser {
 
 extension JSONSchema.Node {
     /// The node with the keywords of draft 2020-12 for tuples, bounds and constants.
-    fileprivate func inLatestDraft(hasTuple: Bool) -> Self {
+    fileprivate func inLatestDraft(hasTuple: Bool, hasReference: Bool) -> Self {
         var node = self
         if hasTuple {
             node.lists["prefixItems"] = lists["items"]
             node.lists["items"] = lists["additionalItems"]
+        }
+        // Without combinations, these are the keywords that can be compared exactly.
+        for (loose, exact) in [
+            ("unevaluatedProperties", "additionalProperties"), ("unevaluatedItems", "items"),
+        ]
+        where applied.isEmpty && !hasReference && lists["contains"] == nil {
+            let rest = node.lists.removeValue(forKey: loose)
+            node.lists[exact] = node.lists[exact] ?? rest
         }
         for (bound, flag) in [("minimum", "exclusiveMinimum"), ("maximum", "exclusiveMaximum")] {
             guard let isExclusive = values[flag]?.asBool else { continue }

@@ -37,13 +37,13 @@ struct ProtoComparison {
         guard let read = reader.messages[name] else {
             throw SchemaError("the reader lacks this message", path: [name])
         }
-        // Oneofs are matched by their fields, since data has no names: the first field of each of the
-        // reader's, and those of the writer's that the reader has.
+        // The first field in each of the reader's oneofs, and the writer's oneofs that it has by any name.
         var firsts: [Int: ProtoField] = [:]
         let pairs = written.fields.map { field in
             (field, read.byNumber[field.number].map { read.fields[$0] })
         }
         let kept = Set(pairs.compactMap { $1?.oneof == nil ? nil : $0.oneof })
+        let names = Set(read.oneofs)
         for (field, own) in pairs {
             var reason = own.flatMap { conflict($0, field) }
             if (own?.label == .required) != (field.label == .required) {
@@ -55,7 +55,9 @@ struct ProtoComparison {
                 }
             } else if let oneof = own?.oneof {
                 firsts[oneof] = field
-            } else if let oneof = field.oneof, kept.contains(oneof) {
+            } else if let oneof = field.oneof,
+                kept.contains(oneof) || names.contains(written.oneofs[oneof])
+            {
                 reason = "the reader's oneof lacks this field"
             }
             if let reason { throw SchemaError(reason, path: [name, field.name]) }

@@ -14,7 +14,11 @@ struct SchemaWrites {
     func register() async throws -> JSON {
         let (version, schema, _) = try await call.schemas.register(
             SchemaRequest(call.body), in: call.subject, normalizes: call.flag("normalize"))
-        return try await call.json(of: schema, id: version.id, as: (call.subject, version))
+        let full = try await call.json(of: schema, id: version.id, as: (call.subject, version))
+        // Clients cache a returned text under its id, and would take it for the format that they sent.
+        let kept = ["subject", "version", "id", "guid"]
+        return call.values("format").isEmpty
+            ? .object(full.asObject?.filter { kept.contains($0.name) } ?? []) : full
     }
 
     func delete() async throws -> JSON {

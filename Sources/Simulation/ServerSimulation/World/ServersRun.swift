@@ -79,7 +79,7 @@ struct ServersRun {
         if plan.repairs.damagesFiles { DiskImage.keepTaking(in: world, world.random.fork()) }
         if options.hasShortages { Chaos.keepCausingShortages(in: world, world.random.fork()) }
         // By the seed and not by a draw, so that the runs of the other seeds stay as they are.
-        if seed % 4 == 3 { _ = SchemaRegistrar(in: world, random: SplitMix64(seed: ~seed)) }
+        if seed % 11 == 8 { _ = SchemaRegistrar(in: world, random: SplitMix64(seed: ~seed)) }
         cluster.keepUp()
         for (number, act) in plan.acts.enumerated() where !options.leftOut.contains(number) {
             timeline.after(act.time) {

@@ -16,6 +16,7 @@ struct ProtoPool: Sendable {
     struct Message {
         var isProto3: Bool
         var isMapEntry: Bool
+        var oneofs: [String]
         private(set) var fields: [ProtoField] = []
         private(set) var byNumber: [Int: Int] = [:]
         private(set) var byName: [String: Int] = [:]
@@ -81,7 +82,8 @@ struct ProtoPool: Sendable {
     mutating func define(_ message: ProtoMessage, named name: String, isProto3: Bool) {
         if !message.name.isEmpty {
             var own = Message(
-                isProto3: isProto3, isMapEntry: message.isMapEntry)
+                isProto3: isProto3, isMapEntry: message.isMapEntry,
+                oneofs: message.oneofs.map(\.name))
             for field in message.fields { own.add(field) }
             messages[name] = own
         }

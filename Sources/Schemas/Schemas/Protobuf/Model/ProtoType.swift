@@ -38,8 +38,8 @@ enum ProtoType: UInt64, Sendable, CaseIterable {
     /// The wire value of a decimal number or a boolean; `nil` if the type does not have it.
     func bits(of word: String) -> UInt64? {
         switch self {
-        case .double: Double(word)?.bitPattern
-        case .float: Float(word).map { UInt64($0.bitPattern) }
+        case .double: Double(finite: word)?.bitPattern
+        case .float: Float(finite: word).map { UInt64($0.bitPattern) }
         case .bool: Bool(word).map { $0 ? 1 : 0 }
         case .int32, .sfixed32, .enumeration: Int32(word).map { UInt64(truncatingIfNeeded: $0) }
         case .int64, .sfixed64: Int64(word).map { UInt64(bitPattern: $0) }

@@ -307,6 +307,13 @@ struct ProtoParser {
         return ProtoOption(path: path, value: try value())
     }
 
+    /// Reads the name of an extension, or the URL of the type in an `Any`.
+    private mutating func extensionName() throws(SchemaError) -> String {
+        var parts: [String] = []
+        repeat { parts.append(try lexer.fullName()) } while try lexer.take("/")
+        return parts.joined(separator: "/")
+    }
+
     /// Reads a constant, or a message or a list in Protobuf's text format.
     private mutating func value() throws(SchemaError) -> ProtoOption.Value {
         if case .string = lexer.token { return .string(try lexer.bytes()) }
@@ -320,7 +327,7 @@ struct ProtoParser {
                 items.append(try value())
             } else {
                 let isExtension = try lexer.take("[")
-                let name = isExtension ? "(\(try lexer.fullName()))" : try lexer.name()
+                let name = isExtension ? "(\(try extensionName()))" : try lexer.name()
                 if isExtension { try lexer.expect("]") }
                 _ = try lexer.take(":")
                 members.append(ProtoOption(path: [name], value: try value()))
