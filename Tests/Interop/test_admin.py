@@ -74,10 +74,12 @@ def test_every_path_of_the_description_answers(server):
             continue
         filled = path.replace("{topic}", "default").replace("{group}", "nobody")
         filled = filled.replace("{trace_id}", "a" * 32).replace("{id}", "nobody")
+        filled = filled.replace("{subject}", "nobody").replace("{version}", "1")
         if path == "/access/check":
             filled += "?principal=a&operation=READ&resource_type=TOPIC&name=b"
         status, _, answer = call(server, "/api/v1" + filled)
-        assert status == (404 if path.endswith(("{group}", "{id}")) else 200), (path, answer)
+        is_missing = path.endswith(("{group}", "{id}", "{version}"))
+        assert status == (404 if is_missing else 200), (path, answer)
 
 
 def test_every_change_requires_the_header_against_cross_site_requests(server):

@@ -159,6 +159,14 @@ def test_large_and_remote_schemas_end_within_the_limits(registry):
             trap.accept()
 
 
+def test_a_held_feature_level_refuses_schemas(make_server):
+    held = Registry(make_server({**SCHEMAS, "cluster.feature_level_max": 9}))
+    assert held.error("POST", "/subjects/s/versions", body(V1)) == 42205
+    assert "feature level 10" in held.message
+    setting = "confluent.value.schema.validation=true"
+    assert b"level 10" in run(held.server, "topic", "create", "t", "--set", setting).stderr
+
+
 def test_a_foreign_page_changes_nothing(registry):
     path = "/subjects/foreign/versions"
     assert registry.error("POST", path, body(V1), {"Origin": "http://example.com"}) == 403

@@ -93,7 +93,7 @@ struct ReflectionServiceTests {
                 #expect(!service.method.isEmpty)
             }
         }
-        #expect(DescriptorSet.files().flatMap(\.service).count == 13)
+        #expect(DescriptorSet.files().flatMap(\.service).count == 14)
     }
 
     @Test("v1 and v1alpha have the same messages, so that one handler can serve both")
