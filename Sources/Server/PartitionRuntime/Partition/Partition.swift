@@ -31,6 +31,7 @@ public final class Partition: Sendable {
     let invisible = Mutex(Offset.zero..<Offset.zero)
     let published: Mutex<Published>
     private let limits: Mutex<Limits>
+    private let firstBatches = Mutex(FirstBatches())
     /// When the records arrived at the replica here; the log thread notes it.
     let arrivals = Mutex(ArrivalTimes())
     /// The shard whose thread owns the replica.
@@ -341,7 +342,25 @@ public final class Partition: Sendable {
         } catch {
             throw Fault(error)
         }
-        return try result.mapError { Fault($0.all) }.get()
+        let outcome = result.mapError { Fault($0.all) }
+        if rules.keySchema != nil || rules.valueSchema != nil {
+            try keepOrder(of: batch, after: outcome)
+        }
+        return try outcome.get()
+    }
+
+    /// Refuses a batch whose producer has yet to repeat its first one.
+    private func keepOrder(
+        of batch: BatchBuffer, after outcome: Result<BatchBuffer, Fault>
+    ) throws(Fault) {
+        let (header, now) = (BatchHeader(reading: batch.bytes), disk.clock.monotonic())
+        let isUndecided =
+            if case .failure(let fault) = outcome { fault.code == .unreachable } else { false }
+        if firstBatches.withLock({ $0.isEarly(header, isUndecided: isUndecided, at: now) }) {
+            throw Fault(
+                .unreachable, "\(name) waits for the producer's first batch",
+                hint: "Send the batches again, in their order.")
+        }
     }
 
     /// Appends a batch and waits until it has the topic's durability.
