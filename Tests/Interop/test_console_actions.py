@@ -479,7 +479,7 @@ def test_a_user_with_partial_rights_sees_only_those_topics_and_groups(site, visi
     console.expect_row("Consumer groups", None, *group, "7")
     expect(page.get_by_role("alert")).to_have_count(0)
     expect(page.locator("header nav a:visible")).to_have_text(
-        ["Overview", "Topics", "Groups", "Access"]
+        ["Overview", "Topics", "Groups", "Schemas", "Access"]
     )
     assert violations(page) == []
 

@@ -86,7 +86,8 @@ def test_a_single_insecure_pod_needs_no_secret(site, closing):
     publish(site, [pod])
     until(lambda: pod.is_ready, "a ready pod")
     assert get(f"http://cordwood-0.{HEADLESS}:8480/metrics")[0] == 200
-    assert get(f"http://cordwood-0.{DOMAIN}:8081/subjects")[0] == 200
+    assert get(f"http://cordwood-0.{HEADLESS}:8081/subjects")[0] == 200
+    assert get(f"http://cordwood-0.{DOMAIN}:8081/subjects")[0] == 421
     assert 8081 in [port["port"] for port in rendered["Service", "cordwood"]["spec"]["ports"]]
 
 
