@@ -506,3 +506,18 @@ for tests in package.targets where tests.isTest {
     }
     tests.dependencies += [Target.Dependency(stringLiteral: module.name)] + module.dependencies
 }
+
+// `scripts/build` optimizes the simulator and the modules below it, and keeps their assertions.
+if Context.environment["OPTIMIZE_CORDWOOD_CORES"] != nil {
+    var waiting = ["simulate"]
+    var remaining = package.targets.filter { $0.type != .system }
+    while let next = waiting.popLast() {
+        guard let index = remaining.firstIndex(where: { $0.name == next }) else { continue }
+        let target = remaining.remove(at: index)
+        for case .byNameItem(let module, _) in target.dependencies { waiting.append(module) }
+        if target.swiftSettings == nil { target.cSettings = [.unsafeFlags(["-O2"])] }
+        target.swiftSettings? += [
+            .unsafeFlags(["-O", "-enable-default-cmo", "-assert-config", "Debug"])
+        ]
+    }
+}

@@ -6,9 +6,9 @@
 
 program=.ci/${0##*/}
 logs=.build/ci-logs/${0##*/}
-debug=$PWD/.build/debug
+debug=$PWD/.build/tests/debug
 selected=" "
-export PYTHONDONTWRITEBYTECODE=1
+export PYTHONDONTWRITEBYTECODE=1 CORDWOOD_BUILD=$debug
 
 usage_error() {
     echo "$program: $1" >&2
@@ -34,12 +34,6 @@ prerequisite() {
     for name in "${@:2}"; do
         if is_selected "$name"; then selected+="$1 "; fi
     done
-}
-
-# use_simulator DEPENDENT...: selects the optimized build, unless SIMULATE names a simulator.
-use_simulator() {
-    [ -n "${SIMULATE:-}" ] || prerequisite optimized-build "$@"
-    export SIMULATE=${SIMULATE:-.build/planted-bugs/release/simulate}
 }
 
 begin() {
@@ -117,7 +111,7 @@ swift_tests() {
         --filter "$1"
 }
 
-# with_server COMMAND...: runs a command on the debug build, so that it starts no build of its own.
+# with_server COMMAND...: runs a command on the test build, so that it starts no build of its own.
 with_server() { CORDWOOD_BIN=${CORDWOOD_BIN:-$(realpath "$debug/cordwood")} "$@"; }
 
 python_tests() { with_server .venv/bin/python -m pytest -q --tb=short -p no:cacheprovider "$@"; }
@@ -127,8 +121,23 @@ histories() { "$SIMULATE" --seed "$SEED" --count "$1"; }
 
 stage_tools() { scripts/install-tools; }
 
-stage_build() { swift build --build-tests --explicit-target-dependency-import-check error; }
+stage_build() { scripts/build; }
 
-# One optimized simulator serves all stages. It contains the planted bugs, switched off; the stage
-# `determinism` checks that it behaves like the debug build, which has none.
-stage_optimized_build() { scripts/planted-bugs build; }
+# Equal seeds give equal digests in two processes, which have different hash seeds. In the soak, one
+# of them runs the release build.
+stage_determinism() {
+    same_output --count 20 --verbose && same_output cluster --seed 7 &&
+        same_output servers --seed 7 --verbose && same_output servers --seed 8 --servers 6 &&
+        same_output servers --seed 2 --groups &&
+        same_output gossip --seed 7 --verbose && same_output gossip --seed 8 --nodes 30 &&
+        echo "equal digests"
+}
+
+same_output() {
+    local first second
+    if ! first=$("$debug/simulate" "$@") || ! second=$("$SIMULATE" "$@"); then
+        echo "failed: simulate $*"
+        return 1
+    fi
+    diff <(echo "$first") <(echo "$second")
+}

@@ -20,8 +20,8 @@ status=0
 exit "$status"
 """
 TOOLS = ["bin/swift", "bin/promtool", ".venv/bin/python", ".venv/bin/buf", "Benchmarks/run",
-         ".build/debug/cordwood", ".build/debug/simulate",
-         ".build/debug/cordwoodPackageTests.xctest", ".build/planted-bugs/release/simulate"]
+         "bin/swiftc", ".build/tests/debug/cordwood", ".build/tests/debug/simulate",
+         ".build/tests/debug/cordwoodPackageTests.xctest", ".build/planted-bugs/release/simulate"]
 
 
 @pytest.fixture
@@ -56,16 +56,18 @@ def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
     status, lines, calls = ci("run")
     assert status == 0
     assert lines[-1] == f"{100 + len(stages(lines)) - 1} passed, 0 failed"
-    assert {"SEED=1 test", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1", "SEED=1 hunt 500",
+    assert {"SEED=1 test", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1", "SEED=1 hunt 125",
             "SEED=1 lint", "SEED=1 check-promises",
             "SEED=6874610682 simulate gossip --seed 6874610682"} <= set(calls)
-    assert not [call for call in calls if re.search(r" (fuzz|check-model)\b", call)]
+    assert not [call for call in calls
+                if re.search(r" (fuzz|check-model|planted-bugs build)\b", call)]
     assert sorted(ci("run")[2]) == sorted(calls)
 
 
 @pytest.mark.parametrize("command, stage, next_command", [
-    ("^lint", "lint", "swift build"), ("^swift build", "build", "generate-docs"),
-    ("^generate-docs", "generated-docs", "planted-bugs")])
+    ("^lint", "lint", " build"), ("^build", "build", "generate-docs"),
+    ("^generate-docs", "generated-docs", "hunt"),
+    ("^planted-bugs check", "planted-bugs-patch", " build")])
 def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_command):
     status, lines, calls = ci("run", FAIL=command)
     assert (status, stages(lines, "FAIL")) == (1, [stage])
@@ -88,17 +90,19 @@ def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, comman
     ("run lint", ["tools", "lint"]), ("run chaos", ["tools", "build", "chaos"]),
     ("soak kubernetes", ["tools", "build", "kubernetes"]),
     ("soak file-pairs", ["tools", "build", "file-pairs"]),
+    ("run servers", ["tools", "build", "servers"]),
+    ("soak determinism", ["tools", "build", "optimized-build", "determinism"]),
     ("soak gossip-figures", ["tools", "optimized-build", "gossip-figures"])])
 def test_a_named_stage_runs_with_its_prerequisites_only(ci, command, expected):
     status, lines, _ = ci(command)
     assert (status, stages(lines)) == (0, expected)
 
 
-def test_the_quick_gate_makes_no_optimized_build(ci):
+def test_the_quick_gate_simulates_only_histories(ci):
     status, _, calls = ci("run quick")
     assert status == 0
     assert {"SEED=1 test quick", "SEED=1 simulate --seed 1 --count 50"} <= set(calls)
-    assert not [call for call in calls if "planted-bugs" in call]
+    assert not [call for call in calls if "hunt" in call]
 
 
 @pytest.mark.parametrize("command, variables", [
@@ -167,10 +171,10 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     first = commit("first")
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     commit("the passes")
-    assert status() == (1, ["repairs", "model"], f"2 of 25 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 26 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 25 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 26 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
 

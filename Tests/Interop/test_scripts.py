@@ -10,10 +10,6 @@ import sys
 from clients import ROOT
 from server import eventually
 
-# Stands for `swift`: builds nothing, and names the folder of the programs.
-SWIFT = """#!/bin/bash
-dirname "$0"
-"""
 # Stands for the built tests: one hangs with a process of its own.
 TESTS = """#!/bin/bash
 echo '◇ Test "is quick" started.'
@@ -26,12 +22,12 @@ wait
 
 
 def test_a_test_that_hangs_is_named_and_ends_with_all_that_it_started(tmp_path):
-    for folder in ("scripts", ".venv/bin", "bin"):
+    for folder in ("scripts", ".venv/bin", ".build/tests/debug"):
         (tmp_path / folder).mkdir(parents=True)
     for script in ("scripts/test", "scripts/processes.sh"):
         shutil.copy(ROOT / script, tmp_path / script)
-    programs = {"scripts/install-tools": "#!/bin/bash\n", "bin/swift": SWIFT,
-                "bin/cordwoodPackageTests.xctest": TESTS,
+    programs = {"scripts/install-tools": "#!/bin/bash\n", "scripts/build": "#!/bin/bash\n",
+                ".build/tests/debug/cordwoodPackageTests.xctest": TESTS,
                 ".venv/bin/python": f"#!/bin/bash\nexec {sys.executable} \"$@\"\n"}
     for path, text in programs.items():
         (tmp_path / path).write_text(text)
@@ -40,8 +36,7 @@ def test_a_test_that_hangs_is_named_and_ends_with_all_that_it_started(tmp_path):
     processes = tmp_path / "processes"
     result = subprocess.run(
         [tmp_path / "scripts/test"], capture_output=True, text=True, timeout=60, env={
-            **os.environ, "PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "MINUTES": "0.03",
-            "PROCESSES": str(processes)})
+            **os.environ, "CORDWOOD_BUILD": "", "MINUTES": "0.03", "PROCESSES": str(processes)})
     assert result.returncode == 1
     assert result.stdout.splitlines()[-1] == "0 passed, 1 failed"
     assert '"hangs"' in result.stderr and '"is quick"' not in result.stderr

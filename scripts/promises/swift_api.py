@@ -19,6 +19,11 @@ TYPES = {"swift.struct", "swift.class", "swift.enum", "swift.protocol", "swift.t
 IMPLIED = {"Copyable", "Escapable", "SendableMetatype", "BitwiseCopyable"}
 
 
+def build_of(tree: pathlib.Path) -> pathlib.Path:
+    """The folder with the programs and modules of a checkout."""
+    return (tree / os.environ.get("CORDWOOD_BUILD", ".build/debug")).resolve()
+
+
 def products(tree):
     """The modules that each library product offers."""
     for name, targets in LIBRARY.findall((tree / "Package.swift").read_text()):
@@ -73,13 +78,13 @@ class Graphs:
     """Symbol graphs of the modules that a checkout has built."""
 
     def __init__(self, tree):
-        build = (tree / ".build/debug").resolve()
+        build = build_of(tree)
         self.modules = build / "Modules"
         self.own = {path.name for path in (tree / "Sources").glob("*/*")
                     if path.is_dir() and (self.modules / f"{path.name}.swiftmodule").exists()}
         maps = [path for path in build.glob("*.build/module.modulemap")
                 if not path.parent.name.endswith("-tool.build")]
-        for folder in [tree / "Sources", *(tree / ".build/checkouts").glob("*/Sources")]:
+        for folder in [tree / "Sources", *(build.parents[1] / "checkouts").glob("*/Sources")]:
             maps += folder.rglob("module.modulemap")
         self.flags = [flag for path in maps for flag in ("-Xcc", f"-fmodule-map-file={path}")]
         self.symbols, self.names, self.relations = {}, {}, {}

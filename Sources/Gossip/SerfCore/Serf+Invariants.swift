@@ -21,6 +21,9 @@ extension Serf {
     }
 
     /// Traps if the memberlist and the layer disagree on a node.
+    ///
+    /// Not optimized: Swift 6.3.1 crashes on it if assertions are enabled.
+    @_optimize(none)
     private func checkMembers() {
         for node in memberlist.nodes {
             let status = layer.members[node.name]?.member.status

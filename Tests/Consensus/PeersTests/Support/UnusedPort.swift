@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import NIOCore
 import Testing
 
 /// A port that is taken and refuses connections, so that no other program can answer there.
@@ -10,9 +11,9 @@ final class UnusedPort {
 
     init(on host: String) throws {
         descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = inet_addr(host)
+        var address = try SocketAddress(ipAddress: host, port: 0).withSockAddr { address, _ in
+            UnsafeRawPointer(address).load(as: sockaddr_in.self)
+        }
         var size = socklen_t(MemoryLayout<sockaddr_in>.size)
         let status = withUnsafeMutablePointer(to: &address) { [descriptor] pointer in
             pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
@@ -20,7 +21,7 @@ final class UnusedPort {
             }
         }
         try #require(status == 0)
-        port = Int(UInt16(bigEndian: address.sin_port))
+        port = try #require(SocketAddress(address).port)
     }
 
     deinit { Glibc.close(descriptor) }
