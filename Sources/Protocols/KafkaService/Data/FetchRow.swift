@@ -97,6 +97,8 @@ struct FetchRow: Sendable {
         shortage = found.isEmpty ? memory.takeShortage() : 0
         guard shortage == 0, isFirst || found.byteCount <= left else {
             isPassedOver = true
+            // The response is full. Each further partition would read a batch only to drop it.
+            if shortage == 0 { left = 0 }
             return
         }
         batches = found

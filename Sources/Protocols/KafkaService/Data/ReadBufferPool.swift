@@ -8,7 +8,7 @@ internal import Synchronization
 /// Keeps the buffers of large reads for the next ones.
 ///
 /// The allocator returns such memory to the system, which then clears and maps each page again. A buffer
-/// serves only reads of exactly its size, so their claims cover it; the reads of a consumer that catches
+/// serves only reads of exactly its size, so their claims cover it; most reads of a consumer that catches
 /// up have one size. Idle buffers count in the budget of responses, and take at most a sixteenth of it.
 ///
 /// Any thread may call.

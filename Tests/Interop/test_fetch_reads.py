@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A fetch reads little more than it returns."""
+
+import pathlib
+
+from kafka_wire import Wire, batch, fetch_from, produce_to
+
+PARTITIONS = 32
+
+
+def bytes_read(server):
+    return int(pathlib.Path(f"/proc/{server.process.pid}/io").read_text().split()[1])
+
+
+def test_a_full_response_ends_the_reads(make_server):
+    server = make_server()
+    server.command("topic", "create", "wide", "--partitions", PARTITIONS)
+    sent = batch([bytes(50_000)])
+    request = fetch_from("wide", range(PARTITIONS))
+    request.max_bytes = 120_000
+    costs = []
+    with Wire(server) as wire:
+        wire.ask(produce_to("wide", [sent] * PARTITIONS))
+        # The server's background work may read during some of the fetches.
+        for _ in range(5):
+            before = bytes_read(server)
+            rows = wire.ask(request).responses[0].partitions
+            costs.append(bytes_read(server) - before)
+            assert [len(row.records) for row in rows] == [len(sent)] * 2 + [0] * (PARTITIONS - 2)
+    assert 2 * len(sent) <= min(costs) < 6 * len(sent)
