@@ -239,8 +239,11 @@ def test_a_static_member_restarts_in_place_and_its_twin_is_rejected(cluster, nam
 
 @pytest.mark.parametrize("assignor", ["range", "cooperative-sticky"])
 def test_a_live_group_rolls_to_the_consumer_protocol_and_back(cluster, name, start, assignor):
-    members = [start("classic", assignor), start("classic", assignor)]
-    settle(members, PARTITIONS)
+    members = []
+    # From the second rebalance on, librdkafka's sticky assignments have user data.
+    for _ in range(2):
+        members.append(start("classic", assignor))
+        settle(members, PARTITIONS)
     values = produce(cluster, name)
 
     def member_types():

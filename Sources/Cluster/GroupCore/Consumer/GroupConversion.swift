@@ -64,7 +64,9 @@ struct GroupConversion {
         guard let assignment = ConsumerAssignment(bytes),
             assignment.partitions.allSatisfy({ Group.allows($0.topic) })
         else { throw unsupported("an assignment is malformed") }
-        guard !assignment.hasUserData else {
+        // librdkafka's sticky assignor returns the user data of each subscription, and needs none.
+        let isSticky = member.protocols.map(\.name) == ["cooperative-sticky"]
+        guard isSticky || !assignment.hasUserData else {
             throw unsupported("its assignor uses custom user data")
         }
         return try identify(assignment.partitions, turn)
