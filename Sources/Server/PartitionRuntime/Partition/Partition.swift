@@ -349,7 +349,7 @@ public final class Partition: Sendable {
         return try outcome.get()
     }
 
-    /// Refuses a batch whose producer has yet to repeat its first one.
+    /// Refuses a batch whose producer has yet to repeat an earlier one.
     private func keepOrder(
         of batch: BatchBuffer, after outcome: Result<BatchBuffer, Fault>
     ) throws(Fault) {
@@ -358,7 +358,7 @@ public final class Partition: Sendable {
             if case .failure(let fault) = outcome { fault.code == .unreachable } else { false }
         if firstBatches.withLock({ $0.isEarly(header, isUndecided: isUndecided, at: now) }) {
             throw Fault(
-                .unreachable, "\(name) waits for the producer's first batch",
+                .unreachable, "\(name) waits for an earlier batch of the producer",
                 hint: "Send the batches again, in their order.")
         }
     }

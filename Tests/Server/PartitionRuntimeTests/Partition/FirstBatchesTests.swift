@@ -13,7 +13,9 @@ struct FirstBatchesTests {
     private let clock = TestClock()
 
     /// Runs a test after the first batch of producer 7 was refused and its schema became known.
-    private func afterRefusal(_ body: (Partition) async throws -> Void) async throws {
+    private func afterRefusal(
+        of sequence: Int32 = 0, _ body: (Partition) async throws -> Void
+    ) async throws {
         var hooks = ReplicaHooks()
         hooks.judgeSchema = { [verdicts] _, _, _, _ in verdicts.all.last ?? .undecided }
         let server = try TestServer(SimulatedFileSystem(), clock: clock.clock, hooks: hooks)
@@ -21,7 +23,7 @@ struct FirstBatchesTests {
             let settings = ["confluent.value.schema.validation": "true"]
             try await server.open("logs", partitionCount: 1, settings: settings)
             let partition = try server.partition(0)
-            #expect(await send(0, to: partition) == .failure(.unreachable))
+            #expect(await send(sequence, to: partition) == .failure(.unreachable))
             verdicts.add(.registered)
             try await body(partition)
         } catch {
@@ -49,13 +51,13 @@ struct FirstBatchesTests {
         }
     }
 
-    @Test("keeps its order, and holds up no other producer")
-    func order() async throws {
-        try await afterRefusal { partition in
-            #expect(await send(1, to: partition) == .failure(.unreachable))
+    @Test("keeps its order, and holds up no other producer", arguments: [0, 7])
+    func order(first: Int32) async throws {
+        try await afterRefusal(of: first) { partition in
+            #expect(await send(first + 1, to: partition) == .failure(.unreachable))
             #expect(await send(5, as: 8, to: partition) == .stored(at: Offset(0)))
-            #expect(await send(0, to: partition) == .stored(at: Offset(1)))
-            #expect(await send(1, to: partition) == .stored(at: Offset(2)))
+            #expect(await send(first, to: partition) == .stored(at: Offset(1)))
+            #expect(await send(first + 1, to: partition) == .stored(at: Offset(2)))
         }
     }
 
