@@ -143,6 +143,25 @@ def test_levels_modes_and_normalization_act(registry):
     assert registry.get(f"/schemas/ids/{schema_id}")["schema"] == '{"title":"t","type":"string"}'
 
 
+def test_equivalent_imported_versions_keep_their_ids(make_server):
+    registry = Registry(make_server(SCHEMAS))
+    schemas = {100: {"type": "object", "title": "y"}, 101: {"title": "y", "type": "object"}}
+    registry.ok("PUT", "/mode", {"mode": "IMPORT"})
+    for schema_id, schema in schemas.items():
+        registry.register("twins", schema, "JSON", id=schema_id)
+    registry.ok("PUT", "/mode", {"mode": "READWRITE"})
+    for schema_id, schema in schemas.items():
+        assert registry.ok("POST", "/subjects/twins", body(schema, "JSON"))["id"] == schema_id
+        assert registry.register("twins", schema, "JSON") == schema_id
+
+
+def test_a_floating_point_default_is_found_in_any_spelling(registry):
+    first, same, other = (record("Price", amount=("double", value)) for value in (0, 0.0, 0.5))
+    schema_id = registry.register("price", first)
+    assert registry.ok("POST", "/subjects/price", body(same))["id"] == schema_id
+    assert registry.error("POST", "/subjects/price", body(other)) == 40403
+
+
 def test_large_and_remote_schemas_end_within_the_limits(registry):
     noise = random.Random(1).randbytes(500_000).hex()
     large = registry.register("large", {"type": "string", "doc": noise})

@@ -6,6 +6,7 @@ import contextlib
 import json
 import random
 import signal
+import time
 
 import pytest
 from confluent_kafka import KafkaError, Producer
@@ -162,7 +163,13 @@ def test_a_server_that_is_cut_off_serves_what_it_knows(cluster, registries):
         assert registries[2].error("GET", f"/schemas/ids/{schema_id + 1}") == 50301
         assert registries[2].get(f"/schemas/ids/{schema_id}")["schema"] == '"double"'
         assert registries[2].get("/subjects/known/versions/latest")["id"] == schema_id
-        assert registries[2].register("known", '"double"') == schema_id
+        for path in ("/subjects/known", "/subjects/known/versions"):
+            began = time.monotonic()
+            assert registries[2].ok("POST", path, body('"double"'))["id"] == schema_id
+            # The version may have been deleted, so it has waited for the controller first.
+            assert time.monotonic() - began > 0.8
+        check = "/compatibility/subjects/unseen/versions/latest"
+        assert registries[2].error("POST", check, body('"int"')) == 50301
     eventually(
         lambda: registries[2].error("GET", f"/schemas/ids/{schema_id + 1}") == 40403, SECONDS
     )

@@ -192,13 +192,15 @@ package struct RegistryPlanner: Sendable {
     }
 
     /// A request without metadata matches any, since serializers do not know what others have added.
+    ///
+    /// An import can bring equivalent versions. The same text then goes first, so that it keeps its id.
     private mutating func match(
         _ candidate: Candidate, among versions: [SchemaSubject.Version], _ reader: RegistryReader
     ) -> SchemaSubject.Version? {
         if digests.count > 2 * reader.state.entries.count { digests = [:] }
         let (request, identity) = (candidate.request, candidate.parsed.identity)
         let digest = MD5.digest(of: Array(identity.utf8))
-        return versions.last { version in
+        let matches = versions.filter { version in
             let schema = reader.state[version.id].schema
             guard schema.type == request.type.rawValue,
                 request.metadata.isEmpty || request.metadata == schema.metadata
@@ -212,6 +214,12 @@ package struct RegistryPlanner: Sendable {
             digests[version.id] = (schema.guid, MD5.digest(of: Array(own.utf8)))
             return own.utf8.elementsEqual(identity.utf8)
         }
+        guard matches.count > 1 else { return matches.last }
+        let text = candidate.parsed.text(isNormal: false)
+        // Each of them was parsed above.
+        return matches.last {
+            (try? reader.parse(reader.state[$0.id].schema))?.text(isNormal: false) == text
+        } ?? matches.last
     }
 
     private static func conflicts(

@@ -112,8 +112,15 @@ struct AvroPrinter {
     }
 
     private mutating func field(_ field: AvroSchema.Field, in namespace: String) -> JSON {
-        let attributes = field.attributes.filter {
+        var attributes = field.attributes.filter {
             $0 != .init("order", .string("ascending")) && $0 != .init("aliases", .array([]))
+        }
+        // Libraries print the default 0 of such a field as 0.0.
+        if form == .flat, [.float, .double].contains(schema.nodes[field.type].kind),
+            let place = attributes.firstIndex(where: { $0.name == "default" }),
+            let number = Double(attributes[place].value.text)
+        {
+            attributes[place].value = .numeral("\(number)")
         }
         return .object(
             [.init("name", .string(field.name)), .init("type", use(field.type, in: namespace))]

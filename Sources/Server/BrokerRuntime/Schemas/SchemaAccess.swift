@@ -75,7 +75,7 @@ package struct SchemaAccess: Sendable {
     package func find(_ request: SchemaRequest, in subject: String, includingDeleted: Bool)
         async throws(RegistryError) -> (version: SchemaSubject.Version, schema: StoredSchema)
     {
-        try await read(.any) { reader throws(RegistryError) in
+        try await read(.latest) { reader throws(RegistryError) in
             let version = try await work(on: request) { planner throws(RegistryError) in
                 try planner.find(request, in: subject, includingDeleted: includingDeleted, reader)
             }
@@ -87,7 +87,9 @@ package struct SchemaAccess: Sendable {
     package func conflicts(of request: SchemaRequest, with subject: String, version: VersionName?)
         async throws(RegistryError) -> [String]
     {
-        try await read(.latest) { reader throws(RegistryError) in
+        // A schema is compatible with every version that this server lacks.
+        guard await broker.control.catchUp(within: Self.catchUpTime) else { throw Self.behind }
+        return try await read(.any) { reader throws(RegistryError) in
             try await work(on: request) { planner throws(RegistryError) in
                 try planner.conflicts(of: request, with: subject, version: version, reader)
             }
@@ -124,7 +126,8 @@ package struct SchemaAccess: Sendable {
             }
         }
         // Producers register at each start, which needs no controller. Errors count only after a catch-up.
-        if case let known = reader, case .existing(let version)? = try? await plan(known) {
+        let known = try await read(.latest) { reader throws(RegistryError) in reader }
+        if case .existing(let version)? = try? await plan(known) {
             return (version, known.state[version.id].schema, false)
         }
         var (number, isNew) = (Int32(0), false)
