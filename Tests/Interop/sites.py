@@ -175,6 +175,8 @@ class Site(RepairCluster):
         self.check_records(logs)
         before = {log: newest(log) for log in logs}
         self.configure(logs, set={"segment.ms": "1"})
+        # A timer may roll first. Without this record a tombstone would stay, as the last one.
+        self.put(logs, b"roll")
         self.wait_for(obstacles)
         self.configure(logs, reset=["segment.ms"])
 

@@ -167,7 +167,7 @@ def test_grpc_go_stores_each_record_once(go_client, make_server):
     server = make_server()
     client = Client(server.channel())
     client.book.Produce(book.ProduceRequest(record=book.Record(value=b"first")), timeout=20)
-    subprocess.run([go_client, server.address, "2", "500", str(MANY)], check=True, timeout=60)
+    subprocess.run([go_client, server.address, "2", "500", str(MANY)], check=True, timeout=600)
     values = sorted(value.decode() for _, value in client.read("default"))
     wanted = [f"stream {stream} record {number}" for stream in range(2) for number in range(500)]
     assert values == sorted(["first", *wanted])

@@ -47,6 +47,9 @@ def test_the_golden_signals_have_values(binary, tmp_path):
         reader.start("cordwood dev")
         reader.run("setpriv --pdeathsig KILL prometheus --web.listen-address 127.0.0.1:9099"
                    " --config.file prometheus.yaml --storage.tsdb.path tsdb &> .prometheus.log &")
+        # A group keeps its memory, while a scrape seldom meets a request that has any.
+        reader.run("echo x | cordwood produce orders")
+        reader.run("kcat -b 127.0.0.1:9092 -G shop -X auto.offset.reset=earliest -e orders")
         reader.follow("query()")
         assert len(reader.steps) == 4
         for step in reader.steps:
