@@ -61,6 +61,7 @@ let certificates: Target.Dependency = .product(name: "X509", package: "swift-cer
 let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "swift-crypto")
+let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
 /// A module in `Sources/PATH`, named like its folder.
@@ -133,6 +134,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.34.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
+        .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/grpc/grpc-swift-2", from: "2.4.0"),
         .package(url: "https://github.com/grpc/grpc-swift-nio-transport", from: "2.9.0"),
@@ -260,12 +262,18 @@ let package = Package(
         module("Server/Members", ["ClusterCore", "Faults"]),
         module(
             "Server/Callers",
-            ["PartitionRuntime", "ClusterCore", "AccessCore", "Records", "Faults", deque]),
+            ["PartitionRuntime", "Tokens", "ClusterCore", "AccessCore", "Records", "Faults", deque]),
+        module(
+            "Server/Issuers",
+            [
+                "Callers", "Tokens", "Meters", "ClusterCore", "AccessCore", "Faults", "Bytes", jwt,
+                httpClient, nioCore, nioPosix, nioHTTP1, tls, logging,
+            ]),
         module(
             "Server/BrokerRuntime",
             [
                 "TransactionCore", "Participation",
-                "Callers", "Members", "Coordination", "Registry", "Schemas",
+                "Callers", "Members", "Coordination", "Registry", "Schemas", "Tokens",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
@@ -274,7 +282,7 @@ let package = Package(
             "Server/Admin",
             [
                 "LogAPI", "BrokerRuntime", "Registry", "Schemas", "ClusterCore", "AccessCore",
-                "Meters", "Encryption",
+                "Issuers", "Tokens", "Meters", "Encryption",
                 "Sockets", "Records",
                 "Faults", "Bytes", hummingbird, hummingbirdCore, httpTypes, asyncAlgorithms,
                 grpcCore,
@@ -287,7 +295,7 @@ let package = Package(
             [
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
-                "Peers", "HostCore",
+                "Issuers", "Tokens", "Peers", "HostCore",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -297,11 +305,12 @@ let package = Package(
         // Kafka's protocol and gRPC.
         module(
             "Protocols/Sasl", ["AccessCore", "Bytes", crypto, cryptoExtras], settings: pure),
+        module("Protocols/Tokens", ["AccessCore", "Bytes"], settings: pure),
         module("Protocols/KafkaProtocol", ["Bytes"], settings: pure),
         module(
             "Protocols/KafkaService",
             [
-                "TransactionCore", "Participation",
+                "TransactionCore", "Participation", "Tokens",
                 "KafkaProtocol", "Sasl", "BrokerRuntime", "Traces", "Meters", "GroupCore",
                 "ClusterCore", "AccessCore", "CommitLog", "Encryption", "Sockets", "Records",
                 "Repeats", "Faults", "Bytes", nioCore, nioPosix, nioTLS, deque, logging,
@@ -316,7 +325,7 @@ let package = Package(
             "Protocols/LogService",
             [
                 "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Registry", "Schemas",
-                "Threading", "Traces",
+                "Tokens", "Threading", "Traces",
                 "Meters", "GroupCore", "ClusterCore", "AccessCore", "CommitLog", "Encryption",
                 "Records", "Faults", "Bytes", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf,
                 nioCore, http2, hpack, deque, logging,
@@ -328,7 +337,7 @@ let package = Package(
             [
                 "LogAPI", "Encryption", "AccessCore", "Compression", "Records", "Faults", "Bytes",
                 "GoAway", grpcCore, grpcTransport, grpcProtobuf, nioCore, nioPosix, deque, logging,
-                lifecycle,
+                "Tokens", lifecycle,
             ]),
         module(
             "Client/CordwoodTesting",
@@ -346,7 +355,7 @@ let package = Package(
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
-                logging,
+                "Issuers", "Tokens", logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 
@@ -471,6 +480,7 @@ let package = Package(
                 "TestSupport", "SecuritySupport", "CordwoodClient", "LogAPI", "CommitLog",
                 "SimulatedDisk", swiftProtobuf,
             ]),
+        tests("Protocols/TokensTests"),
         tests("Protocols/SaslTests", ["SecuritySupport"]),
         tests("Protocols/KafkaProtocolTests", exclude: ["Golden"]),
         tests(

@@ -28,9 +28,12 @@ class Proof:
     user: str | None = None
     password: str = PASSWORD
     certificate: str | None = None
+    token: str | None = None
 
     @property
     def headers(self):
+        if self.token:
+            return {"authorization": f"Bearer {self.token}"}
         if not self.user:
             return {}
         token = base64.b64encode(f"{self.user}:{self.password}".encode()).decode()
@@ -155,19 +158,35 @@ class Site:
     # Kafka
 
     def kafka(self, server, proof=NOTHING):
-        """A connection, logged in by SASL PLAIN if the proof has a user.
+        """A connection, logged in by SASL if the proof has a user or a token.
 
         Raises an `OSError` if the server refuses."""
         connection = self.connect(server.kafka, proof)
-        if proof.user:
-            token = f"\0{proof.user}\0{proof.password}".encode()
-            for key, version, body in ((17, 1, string("PLAIN")),
-                                       (36, 0, struct.pack(">i", len(token)) + token)):
-                send(connection, key, version, body)
-                if receive(connection)[:2] != b"\0\0":
-                    connection.close()
-                    raise ConnectionRefusedError("the login failed")
+        try:
+            if proof.user or proof.token:
+                log_in(connection, proof)
+        except OSError:
+            connection.close()
+            raise
         return connection
+
+
+def log_in(connection, proof):
+    """Logs in by PLAIN or OAUTHBEARER, and returns the session's lifetime in milliseconds."""
+    def ask(key, body):
+        send(connection, key, 1, body)
+        response = receive(connection)
+        if response[:2] != b"\0\0":
+            raise ConnectionRefusedError(f"the login failed: {response}")
+        return response
+
+    ask(17, string("OAUTHBEARER" if proof.token else "PLAIN"))
+    message = (f"n,,\1auth=Bearer {proof.token}\1\1" if proof.token
+               else f"\0{proof.user}\0{proof.password}").encode()
+    response = ask(36, struct.pack(">i", len(message)) + message)
+    if b'{"status":"invalid_token"}' in response:
+        ask(36, b"\0\0\0\1\1")
+    return int.from_bytes(response[-8:])
 
 
 def string(text):

@@ -15,6 +15,7 @@ import pytest
 from clients import SECONDS, status_of, topics
 from logins import ALICE, NOTHING, PASSWORD, SASL, Proof, Site, receive, send, string
 from server import environment, eventually, refusal_of
+from token_issuer import TokenIssuer
 
 OK, REFUSED, DENIED = "ok", "not authenticated", "not authorized"
 WRONG, CAROL = Proof("alice", "wrong"), Proof(certificate="carol")
@@ -76,9 +77,16 @@ PORTS = {"grpc": over_grpc, "kafka": over_kafka, "http": over_http}
 def site(request, binary, tmp_path_factory):
     name, count = request.param
     settings, tls = SETUPS[name]
-    with Site(binary, tmp_path_factory.mktemp("site"), settings, count, tls) as site:
+    if settings.items() >= SASL.items():
+        settings = settings | {"kafka.sasl.mechanisms": "PLAIN, OAUTHBEARER"}
+    directory = tmp_path_factory.mktemp("site")
+    with TokenIssuer() as issuer, Site(
+            binary, directory, settings | issuer.settings(), count, tls) as site:
         site.name = name
-        for principal in ("alice", "carol"):
+        # Each token has the outcomes of a password.
+        site.tokens = {ALICE: issuer.token(groups=["readers"]), BOB: issuer.token("alice"),
+                       WRONG: issuer.token(groups=["readers"], aud="other")}
+        for principal in ("alice", "carol", "Group:corp/readers"):
             site.run("acl", "allow", principal, "read", "--topic", "orders")
         site.add_user("bob")
         yield site
@@ -92,6 +100,7 @@ def test_the_matrix(site, mode):
     if mode == "enforce":
         for proof in {NOTHING, BOB, DAVE} & set(expected):
             expected[proof] = tuple(DENIED if one == OK else one for one in expected[proof])
+    expected |= {Proof(token=token): expected[like] for like, token in site.tokens.items()}
     for server in site.servers:
         found = {proof: tuple(over(site, server, proof) for over in PORTS.values())
                  for proof in expected}
@@ -239,13 +248,17 @@ def network_address():
     return pytest.skip("this machine has no address but the loopback's")
 
 
-def test_optional_tls_takes_no_password_in_plaintext_from_the_network(binary, tmp_path):
+def test_optional_tls_takes_no_secret_in_plaintext_from_the_network(binary, tmp_path):
     address = f"{network_address()}:0"
     settings = {**REQUIRED, "tls.mode": "optional", "insecure_allow_plaintext": "true",
                 "tls.client_auth": "none", "listen.admin.address": address,
                 "listen.grpc.address": address}
-    with Site(binary, tmp_path, settings, tls=True) as site:
-        server = site.first
+    with TokenIssuer() as issuer, Site(
+            binary, tmp_path, settings | issuer.settings(), tls=True) as site:
+        server, token = site.first, Proof(token=issuer.token())
+        assert site.get(server, "/api/v1/topics", token)[0] == 200
+        assert site.get(server, "/api/v1/topics", token, plaintext=True)[0] == 403
+        assert over_grpc(site, server, token, plaintext=True) == REFUSED
         assert site.get(server, "/api/v1/topics", ALICE)[0] == 200
         status, body = site.get(server, "/api/v1/topics", ALICE, plaintext=True)
         assert status == 403 and b"only over TLS" in body

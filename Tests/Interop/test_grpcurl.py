@@ -32,7 +32,7 @@ METHODS = {
         "QueryMembers", "CheckReachability", "ChangeKey", "ListKeys", "GetRoundTrip"},
     "cordwood.v1.AccessService": {
         "ListAccessRules", "AddAccessRules", "RemoveAccessRules", "CheckAccess", "SetAccessMode",
-        "ListUsers", "SetUserCredentials", "RemoveUser", "ListQuotas", "SetQuotas",
+        "DescribeCaller", "ListUsers", "SetUserCredentials", "RemoveUser", "ListQuotas", "SetQuotas",
         "ListRefusedKeys", "RefuseKey", "AcceptKey"},
     "cordwood.v1.ProducerService": {"AllocateProducerId"},
     "cordwood.v1.SchemaService": {

@@ -152,8 +152,8 @@ extension ErrorCode {
         case .notAuthenticated:
             (
                 "Authentication required.",
-                "The client presented no valid certificate or password, or its certificate has expired.",
-                "Give the client a certificate (--tls-cert) or a user (--auth-user): see docs/guides/security.md."
+                "The client presented no valid certificate, password or token, or its certificate or token has expired.",
+                "Give the client a certificate (--tls-cert), a user (--auth-user) or a token (cordwood login): see docs/guides/security.md."
             )
         case .memberFenced:
             (

@@ -145,6 +145,15 @@ struct ServiceContext: Sendable {
             trace: metadata.trace)
     }
 
+    /// The time in which a producer's stream takes requests.
+    ///
+    /// Clients send again what a stream that ends this way has not answered.
+    func lifetime(ofProducer metadata: Metadata, _ context: ServerContext) -> CallLifetime {
+        CallLifetime(
+            drain: drain, metadata: metadata,
+            session: SessionCheck(scope(of: metadata, context), broker))
+    }
+
     /// Returns the members of the cluster, for an operation on the cluster.
     func members(for operation: Operation, in scope: RequestScope) throws(Fault) -> Members {
         try scope.require(operation, on: .cluster)

@@ -3,6 +3,7 @@
 public import BrokerRuntime
 public import GRPCCore
 public import GRPCInProcessTransport
+package import Issuers
 public import Meters
 
 /// The parts of a started server that the metrics, the console and the API need.
@@ -14,9 +15,11 @@ public struct AdminParts: Sendable {
     public var services: ServiceCalls
     /// Checks passwords.
     public var login: PasswordLogin
-    /// Whether the API requires a certificate or a password, which may change at a reload.
+    /// The console's login at an issuer; `nil` without one.
+    package var consoleLogin: ConsoleLogin?
+    /// Whether the API requires authentication, which may change at a reload.
     public var requiresAuthentication: @Sendable () -> Bool
-    /// Whether the metrics require one as well, unless they are public.
+    /// Whether the metrics require it as well, unless they are public.
     public var areMetricsProtected: Bool
     /// Adds the server's metrics to a page.
     public var addMetrics: @Sendable (inout MetricPage) async -> Void

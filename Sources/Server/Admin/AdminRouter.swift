@@ -37,6 +37,7 @@ enum AdminRouter {
         probes.add(to: router)
         addMetrics(to: router, parts)
         addConsole(to: router)
+        LoginRoutes.add(to: router, parts)
         addAPI(to: router, parts)
         return router
     }
@@ -115,11 +116,12 @@ enum AdminRouter {
     }
 
     private static func identity(in scope: RequestScope) -> [JSON.Member] {
-        [
+        let groups = scope.caller.principal.groups.map(JSON.string)
+        return [
             .init("principal", .string(scope.caller.principal.name)),
             .init("proof", .string("\(scope.caller.principal.proof)")),
             .init("mode", .string(scope.accessMode.word)),
-        ]
+        ] + (scope.caller.principal.proof == .token ? [.init("groups", .array(groups))] : [])
     }
 }
 

@@ -19,6 +19,8 @@ public final class Caller: Sendable {
     public let key: [UInt8]?
     /// The credential that the caller's password matched, if the login ends when that changes.
     public let credential: ScramCredential?
+    /// The end of the session that a token has opened; unlike ``validUntil``, a new token extends it.
+    package let tokenEnd: Timestamp?
 
     private struct Answers {
         /// The version of the rules that gave the answers.
@@ -43,6 +45,14 @@ public final class Caller: Sendable {
         self.validUntil = validUntil
         self.key = key
         self.credential = credential
+        tokenEnd = nil
+    }
+
+    /// The caller that a token names; the connection's certificate still limits its time.
+    package init(_ principal: Principal, until end: Timestamp, over connection: Caller) {
+        self.principal = principal
+        (host, validUntil, key) = (connection.host, connection.validUntil, connection.key)
+        (credential, tokenEnd) = (nil, end)
     }
 
     /// Whether the caller connects from the server's own machine, so that nobody on the network can

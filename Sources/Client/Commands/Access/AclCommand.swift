@@ -66,14 +66,15 @@ struct AclDenyCommand: Verb {
 /// The arguments of new rules.
 struct RuleOptions: ParsableArguments {
     static let explanation = """
-        PRINCIPAL is a user or certificate name, with or without Kafka's User: prefix. '*' matches \
-        all principals, including anonymous clients. OPERATIONS is a comma-separated list of read, \
+        PRINCIPAL is a user or certificate name, with or without Kafka's User: prefix, or \
+        Group:NAME for the tokens with that group. '*' matches all principals, including \
+        anonymous clients. OPERATIONS is a comma-separated list of read, \
         write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, \
         idempotent-write or all. Allowing read, write, delete or alter implies describe. A name \
         ending in * is a prefix pattern.
         """
 
-    @Argument(help: "The user or certificate name; * matches all.")
+    @Argument(help: "The user, certificate name or Group:NAME; * matches all.")
     var principal: String
 
     @Argument(help: "The operations, separated by commas.")

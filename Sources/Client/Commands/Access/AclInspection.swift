@@ -17,7 +17,7 @@ struct AclListCommand: Verb {
             lists the rules that apply to it.
             """))
 
-    @Argument(help: "The user or certificate.")
+    @Argument(help: "The user, certificate or Group:NAME.")
     var principal: String?
 
     @OptionGroup var resources: ResourceOptions
@@ -53,7 +53,7 @@ struct AclRemoveCommand: Verb {
             PRINCIPAL, removes all rules of that principal.
             """))
 
-    @Argument(help: "The user or certificate.")
+    @Argument(help: "The user, certificate or Group:NAME.")
     var principal: String
 
     @Argument(help: "The operation.")
@@ -105,7 +105,7 @@ struct AclCheckCommand: Verb {
             "cordwood acl check bob read --topic orders --group billing --from 10.1.2.3",
             "Administrators bypass the rules; a warning is printed if the name is in auth.admins."))
 
-    @Argument(help: "The user or certificate.")
+    @Argument(help: "The user, certificate or Group:NAME.")
     var principal: String
 
     @Argument(help: "The operation.")

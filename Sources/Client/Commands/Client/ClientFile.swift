@@ -16,14 +16,18 @@ struct ClientFile {
 
     private static let names = [
         "server", "tls.ca", "tls.cert", "tls.key", "auth.user", "auth.password_file",
+        "auth.token_file", "auth.issuer", "auth.issuer_ca", "auth.client_id",
+        "auth.client_secret_file", "auth.scope",
     ]
 
     /// The addresses of servers; `nil` if the file names none.
     private(set) var servers: [String]?
     /// The absolute paths of the files for TLS.
     private(set) var tls = TLS()
-    /// The user, and the absolute path of the file with its password.
+    /// The user, and the absolute path of the file with its password or a token.
     private(set) var login = ClientLogin()
+    /// The defaults of `cordwood login`.
+    private(set) var registration = ClientRegistration()
     /// The names of the contexts below `contexts`, sorted.
     let contexts: [String]
     private let file: SettingsFile
@@ -86,7 +90,15 @@ struct ClientFile {
             authorities: try fullPath("tls.ca", home), certificate: try fullPath("tls.cert", home),
             key: try fullPath("tls.key", home))
         login = ClientLogin(
-            user: try user(), passwordFile: try fullPath("auth.password_file", home))
+            user: try text("auth.user", "user name"),
+            passwordFile: try fullPath("auth.password_file", home),
+            tokenFile: try fullPath("auth.token_file", home))
+        registration = ClientRegistration(
+            issuer: try text("auth.issuer", "URL"),
+            authorities: try fullPath("auth.issuer_ca", home),
+            clientID: try text("auth.client_id", "id"),
+            secretFile: try fullPath("auth.client_secret_file", home),
+            scope: key("auth.scope")?.texts.joined(separator: " "))
         guard (tls.certificate == nil) == (tls.key == nil) else {
             let (present, missing) =
                 tls.key == nil ? ("tls.cert", "tls.key") : ("tls.key", "tls.cert")
@@ -145,24 +157,18 @@ struct ClientFile {
         return HostPort(String(host)) != nil || HostPort("\(host):1") != nil && Int(host) == nil
     }
 
-    private func user() throws(Fault) -> String? {
-        guard let key = key("auth.user") else { return nil }
+    private func text(_ name: String, _ what: String) throws(Fault) -> String? {
+        guard let key = key(name) else { return nil }
         guard !key.isList else {
             throw Fault(
-                .invalidValue, "\(place(of: "auth.user")): auth.user is a list",
-                hint: "Specify a single user name.")
+                .invalidValue, "\(place(of: name)): \(name) is a list",
+                hint: "Specify a single \(what).")
         }
         return key.texts[0]
     }
 
     private func fullPath(_ name: String, _ home: String?) throws(Fault) -> String? {
-        guard let key = key(name) else { return nil }
-        guard !key.isList else {
-            throw Fault(
-                .invalidValue, "\(place(of: name)): \(name) is a list",
-                hint: "Specify a single path.")
-        }
-        let path = key.texts[0]
+        guard let path = try text(name, "path") else { return nil }
         if path.hasPrefix("/") { return path }
         if path.hasPrefix("~/"), let home { return home + path.dropFirst() }
         return URL(fileURLWithPath: file.path).deletingLastPathComponent().path + "/" + path

@@ -3,8 +3,9 @@
 internal import CordwoodClient
 internal import Faults
 internal import Foundation
+internal import Issuers
 
-/// The user that a command logs in as, and the source of its password.
+/// The way in which a command logs in: as a user with a password, or with a token.
 struct ClientLogin {
     /// The most bytes of a password, as in `cordwood user add`.
     private static let sizeMax = 1024
@@ -12,22 +13,70 @@ struct ClientLogin {
     private(set) var user: String?
     private var passwordFile: String?
     private var password: String?
+    private var tokenFile: String?
+    private var token: String?
+
+    private var hasToken: Bool { tokenFile != nil || token != nil }
+
+    /// Whether a user or a token is given.
+    var isNamed: Bool { user != nil || hasToken }
 
     /// The values of one source; an empty one counts as none.
-    init(user: String? = nil, passwordFile: String? = nil, password: String? = nil) {
+    init(
+        user: String? = nil, passwordFile: String? = nil, password: String? = nil,
+        tokenFile: String? = nil, token: String? = nil
+    ) {
         func named(_ text: String?) -> String? { text == "" ? nil : text }
         self.user = named(user)
         self.passwordFile = named(passwordFile)
         self.password = named(password)
+        self.tokenFile = named(tokenFile)
+        self.token = named(token)
     }
 
     /// Takes from a later source what this one does not name, but never the password of another user.
     mutating func complete(with other: Self) {
+        guard !hasToken else { return }
+        if user == nil { (tokenFile, token) = (other.tokenFile, other.token) }
         user = user ?? other.user
         guard passwordFile == nil, password == nil, other.user == nil || other.user == user else {
             return
         }
         (passwordFile, password) = (other.passwordFile, other.password)
+    }
+
+    /// The source of the token; `nil` without one.
+    func tokenProvider() throws(Fault) -> TokenProvider? {
+        guard user == nil || !hasToken else {
+            throw Fault(
+                .invalidUsage, "both a user and a token were specified", hint: "Remove one of them."
+            )
+        }
+        if let token, tokenFile == nil {
+            guard let token = TokenFile.token(in: token.utf8) else {
+                throw Fault(.invalidUsage, "CORDWOOD_CLIENT_TOKEN is not a token of up to 16 KiB")
+            }
+            return TokenProvider { token }
+        }
+        guard let tokenFile else { return nil }
+        var status = stat()
+        if stat(tokenFile, &status) == 0, status.st_mode & S_IFMT == S_IFIFO {
+            // A pipe can be read only once.
+            do throws(IssuerError) {
+                let token = try TokenFile.read(tokenFile)
+                return TokenProvider { token }
+            } catch {
+                throw Fault(.inputUnreadable, error.reason)
+            }
+        }
+        return TokenProvider {
+            do throws(IssuerError) {
+                return try await TokenFile.load(tokenFile)
+            } catch {
+                throw CordwoodError(
+                    .init(rawValue: ErrorCode.inputUnreadable.rawValue), error.reason)
+            }
+        }
     }
 
     /// Reads the password; `nil` without a user.

@@ -74,14 +74,24 @@ struct ClientOptions: ParsableArguments {
             """, valueName: "file"), completion: .file())
     var authPasswordFile: String?
 
+    @Option(
+        help: ArgumentHelp(
+            """
+            File containing a bearer token; it is read again before the token expires. (default: \
+            CORDWOOD_CLIENT_TOKEN_FILE, else the token in CORDWOOD_CLIENT_TOKEN, else \
+            auth.token_file in client.yaml, else that of cordwood login)
+            """, valueName: "file"), completion: .file())
+    var authTokenFile: String?
+
     @Flag(help: "Print diagnostic messages.")
     var verbose = false
 
     /// The client's servers, files for TLS, credentials and timeouts.
     func configuration(in session: Session) throws(Fault) -> CordwoodClient.Configuration {
-        var (configuration, login) = try sources(in: session)
+        var (configuration, login, store) = try sources(in: session)
         // A broken password file must not keep the administrator from the socket.
-        if configuration.servers.allSatisfy(Self.isSocket) { login = ClientLogin() }
+        if configuration.servers.allSatisfy(Self.isSocket) { return configuration }
+        configuration.tokenProvider = login.isNamed ? try login.tokenProvider() : store?.provider
         configuration.credentials = try login.credentials()
         return configuration
     }
@@ -91,9 +101,13 @@ struct ClientOptions: ParsableArguments {
     /// The servers, the authorities, and the certificate with its key each come from the first source
     /// that names them: the options, the variables, `client.yaml`. So a certificate never gets the key
     /// of another one. The file is read only if something is missing.
-    private func sources(
-        in session: Session
-    ) throws(Fault) -> (configuration: CordwoodClient.Configuration, login: ClientLogin) {
+    ///
+    /// - Parameter hasToken: Whether the caller will add a token of its own.
+    func sources(
+        in session: Session, hasToken: Bool = false
+    ) throws(Fault) -> (
+        configuration: CordwoodClient.Configuration, login: ClientLogin, store: LoginStore?
+    ) {
         let current = context ?? CurrentContext.name(in: session)
         var session = session
         if context != nil {
@@ -108,12 +122,15 @@ struct ClientOptions: ParsableArguments {
             with: .init(
                 session.variable("CORDWOOD_CLIENT_CA"), session.variable("CORDWOOD_CLIENT_CERT"),
                 session.variable("CORDWOOD_CLIENT_KEY")))
-        var login = ClientLogin(user: authUser, passwordFile: authPasswordFile)
+        var login = ClientLogin(
+            user: authUser, passwordFile: authPasswordFile, tokenFile: authTokenFile)
         login.complete(
             with: ClientLogin(
                 user: session.variable("CORDWOOD_CLIENT_USER"),
                 passwordFile: session.variable("CORDWOOD_CLIENT_PASSWORD_FILE"),
-                password: session.variable("CORDWOOD_CLIENT_PASSWORD")))
+                password: session.variable("CORDWOOD_CLIENT_PASSWORD"),
+                tokenFile: session.variable("CORDWOOD_CLIENT_TOKEN_FILE"),
+                token: session.variable("CORDWOOD_CLIENT_TOKEN")))
         let isSettled = servers.map { Self.areWithoutTLS($0) || tls.isComplete } ?? false
         if !isSettled || context != nil,
             let file = try ClientFile.find(in: session, context: current)
@@ -124,8 +141,11 @@ struct ClientOptions: ParsableArguments {
             tls.complete(with: file.tls)
             try file.checkFiles(usedBy: tls)
         }
-        // Files for TLS and a user are the client's name, which the socket would replace.
-        let isNamed = tls != .init() || login.user != nil
+        let store = LoginStore(
+            context: current, servers: servers ?? [Self.defaultServer],
+            certificate: tls.certificate, in: session)
+        // Files for TLS and a login are the client's name, which the socket would replace.
+        let isNamed = tls != .init() || login.isNamed || hasToken || store?.login != nil
         let addresses = servers ?? [isNamed ? Self.defaultServer : Self.localServer(in: session)]
         if Self.areWithoutTLS(addresses) {
             guard options == .init() || !addresses.contains(where: Self.isPlaintext) else {
@@ -141,7 +161,7 @@ struct ClientOptions: ParsableArguments {
         configuration.requestTimeout = timeout
         configuration.connectTimeout = min(timeout, configuration.connectTimeout)
         configuration.retryTimeout = min(timeout, configuration.retryTimeout)
-        return (configuration, login)
+        return (configuration, login, store)
     }
 
     /// The address of the first server, which answers calls about a server.
@@ -165,9 +185,15 @@ struct ClientOptions: ParsableArguments {
     func withClient<Value>(
         in session: Session, logger: Logger? = nil, _ body: (CordwoodClient) async throws -> Value
     ) async throws -> Value {
-        let (configuration, logger) = (
-            try configuration(in: session), logger ?? self.logger(in: session)
-        )
+        try await withClient(configuration(in: session), in: session, logger: logger, body)
+    }
+
+    /// The same with another configuration.
+    func withClient<Value>(
+        _ configuration: CordwoodClient.Configuration, in session: Session, logger: Logger? = nil,
+        _ body: (CordwoodClient) async throws -> Value
+    ) async throws -> Value {
+        let logger = logger ?? self.logger(in: session)
         do {
             return try await CordwoodClient.withClient(configuration, logger: logger, body)
         } catch let error as CordwoodError where error.code == .unreachable && !error.isUnsent {

@@ -27,8 +27,8 @@ struct ConfigCheckCommand: Verb {
             "cordwood config check --set disk.low=2GiB -o json",
             """
             Checks the file, the CORDWOOD_* variables and --set, then the addresses, certificates, \
-            key files and access policy that they refer to. Changes nothing, and is safe while the \
-            server is running. Run it on the server's machine, as the server's user.
+            key files, token issuers and access policy that they refer to. Changes nothing, and is \
+            safe while the server is running. Run it on the server's machine, as the server's user.
             """))
 
     @OptionGroup var file: FileOptions

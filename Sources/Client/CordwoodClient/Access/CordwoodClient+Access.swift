@@ -101,6 +101,17 @@ extension CordwoodClient {
         }
     }
 
+    /// Returns the name and the groups that a server knows this client by.
+    package func describeCaller() async throws(CordwoodError) -> Principal {
+        let answer = try await servers.read { server, options in
+            try await server.access.describeCaller(.init(), options: options)
+        }
+        let proof = Principal.Proof.allCases.first { "\($0)" == answer.proof }
+        var principal = Principal(name: answer.principal, proof: proof ?? .nothing)
+        principal.groups = answer.groups
+        return principal
+    }
+
     /// Lists the users with a password, sorted by name, and the mechanisms of each.
     public func listUsers() async throws(CordwoodError) -> [(name: String, mechanisms: [String])] {
         let answer = try await servers.read { server, options in

@@ -26,6 +26,10 @@ extension CordwoodClient {
         /// They are sent only over TLS or to a loopback address, and not over a `unix:` socket. Without
         /// TLS the client stays with the configured servers, which forward its calls.
         public var credentials: Credentials?
+        /// The source of the token that every call is made with, in place of ``credentials``.
+        ///
+        /// Tokens are sent under the same conditions as a password.
+        public var tokenProvider: TokenProvider?
         /// The limit for one request, from the call to the response.
         public var requestTimeout: Duration = .seconds(30)
         /// The limit for the server to accept a producer's or consumer's stream.

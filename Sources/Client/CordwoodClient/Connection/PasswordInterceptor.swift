@@ -7,16 +7,7 @@ internal import GRPCCore
 struct PasswordInterceptor: ClientInterceptor {
     private let header: String
 
-    /// - Throws: ``CordwoodError/Code/invalidArgument`` if others could read the password on its way.
-    init(
-        _ credentials: CordwoodClient.Configuration.Credentials, to address: ServerAddress,
-        isEncrypted: Bool
-    ) throws(CordwoodError) {
-        guard isEncrypted || address.isLoopback else {
-            throw CordwoodError(
-                .invalidArgument, "refusing to send a password to \(address) without TLS",
-                hint: "Prefix the address with https://, or specify the server's CA certificate.")
-        }
+    init(_ credentials: CordwoodClient.Configuration.Credentials) throws(CordwoodError) {
         guard !credentials.user.utf8.contains(UInt8(ascii: ":")) else {
             throw CordwoodError(
                 .invalidArgument, "a user whose name contains a colon cannot log in over gRPC")

@@ -228,10 +228,21 @@ final class ServerConnection: Sendable {
     ) throws(CordwoodError) -> [any ClientInterceptor] {
         guard address.socket == nil else { return [] }
         let route = LeaderRoute(isDirect: isDirect)
-        guard let credentials = configuration.credentials else { return [route] }
-        let password = try PasswordInterceptor(credentials, to: address, isEncrypted: isEncrypted)
-        // Without TLS the password cannot follow a leader to another machine.
-        return isEncrypted ? [route, password] : [password]
+        let (login, secret): (any ClientInterceptor, String)
+        switch (configuration.credentials, configuration.tokenProvider) {
+        case (nil, nil): return [route]
+        case (let credentials?, nil):
+            (login, secret) = (try PasswordInterceptor(credentials), "password")
+        case (nil, let provider?): (login, secret) = (TokenInterceptor(provider: provider), "token")
+        default: throw CordwoodError(.invalidArgument, "set credentials or tokenProvider, not both")
+        }
+        guard isEncrypted || address.isLoopback else {
+            throw CordwoodError(
+                .invalidArgument, "refusing to send a \(secret) to \(address) without TLS",
+                hint: "Prefix the address with https://, or specify the server's CA certificate.")
+        }
+        // Without TLS the secret cannot follow a leader to another machine.
+        return isEncrypted ? [route, login] : [login]
     }
 
     private static func options(timeout: Duration?) -> CallOptions {

@@ -91,7 +91,8 @@ final class ServerPool: Sendable {
         self.tls = tls
         isLocal =
             servers.contains { $0.address.socket != nil }
-            || configuration.credentials != nil && tls == nil
+            || (configuration.credentials != nil || configuration.tokenProvider != nil)
+                && tls == nil
         state = Mutex(State(servers: servers, idle: servers))
     }
 

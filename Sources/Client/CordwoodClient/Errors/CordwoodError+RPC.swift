@@ -18,7 +18,9 @@ extension CordwoodError {
         case let error as CordwoodError:
             self = error
         case let error as RPCError:
-            self = Self(named: error) ?? Self(transport: error, server: server)
+            self =
+                (error.cause as? TokenInterceptor.Failure)?.error ?? Self(named: error)
+                ?? Self(transport: error, server: server)
         case is CancellationError:
             self.init(.cancelled, "the call was cancelled")
         case let error as RuntimeError where error.code == .clientIsStopped:
@@ -95,8 +97,11 @@ extension CordwoodError {
                 || message.hasPrefix("the server takes no calls yet"))
     }
 
-    /// Whether the connection was closing when the request came.
-    var isFromClosing: Bool { RPCError(code: .unavailable, message: transportText).isUnprocessed }
+    /// Whether the connection, or the session of its token, was closing when the request came.
+    var isFromClosing: Bool {
+        RPCError(code: .unavailable, message: transportText).isUnprocessed
+            || transportText == TokenInterceptor.outdatedToken
+    }
 
     /// Whether the connection was lost under the call; a server that is down causes other errors.
     var isFromLostStream: Bool { transportText.contains("Stream unexpectedly closed") }

@@ -42,7 +42,11 @@ public struct AccessRule: Sendable {
     }
 
     /// The name without `User:`; `*` is everybody, also callers without a name.
+    ///
+    /// For a client, `Group:NAME` is every caller whose token has this group.
     public var principal: String
+    /// Whether the principal is a group, rather than a user whose name begins with `Group:`.
+    package var isForGroup = false
     public var effect: Effect
     public var operation: Operation
     public var kind: ResourceKind
@@ -63,9 +67,20 @@ public struct AccessRule: Sendable {
         self.host = host
     }
 
+    /// The name of the rule's group; `nil` for a user's rule.
+    package var group: String? {
+        isForGroup ? principal.removingBytes(prefix: Principal.groupPrefix) : nil
+    }
+
+    /// The principal as requests name it, so that no user is mistaken for a group.
+    package var principalText: String {
+        !isForGroup && Principal.namesGroup(principal)
+            ? Principal.typePrefix + principal : principal
+    }
+
     /// The rule in one line, such as `DENY bob WRITE on TOPIC orders-* from *`.
     package var text: String {
-        "\(effect.kafkaName) \(principal) \(operation.kafkaName) on \(kind.kafkaName) "
+        "\(effect.kafkaName) \(principalText) \(operation.kafkaName) on \(kind.kafkaName) "
             + "\(pattern.name)\(pattern.isPrefix ? "*" : "") from \(host)"
     }
 
@@ -87,6 +102,10 @@ public struct AccessRule: Sendable {
     /// Throws ``Faults/ErrorCode/invalidArgument`` for a rule that could never apply, or is too long.
     public func check() throws(Fault) {
         try Self.check(principal, "a principal name", sizeMax: Self.principalSizeMax)
+        guard !isForGroup || ![nil, "", Self.everybody].contains(group) else {
+            throw Fault(
+                .invalidArgument, "a rule must name one group, not \(quoted(principal))")
+        }
         try Self.check(pattern.name, "a resource name", sizeMax: Self.nameSizeMax)
         guard
             kind != .cluster
@@ -121,20 +140,24 @@ public struct AccessRule: Sendable {
 extension AccessRule: Comparable {
     public static func == (left: AccessRule, right: AccessRule) -> Bool {
         left.codes == right.codes && left.pattern.name.isIdentical(to: right.pattern.name)
-            && left.principal.isIdentical(to: right.principal)
-            && left.host.isIdentical(to: right.host)
+            && left.hasPrincipal(of: right) && left.host.isIdentical(to: right.host)
     }
 
     public static func < (left: AccessRule, right: AccessRule) -> Bool {
         guard left.principal.isIdentical(to: right.principal) else {
             return left.principal.isBefore(right.principal)
         }
+        guard left.isForGroup == right.isForGroup else { return right.isForGroup }
         guard left.kind == right.kind else { return left.kind.rawValue < right.kind.rawValue }
         guard left.pattern.name.isIdentical(to: right.pattern.name) else {
             return left.pattern.name.isBefore(right.pattern.name)
         }
         guard left.host.isIdentical(to: right.host) else { return left.host.isBefore(right.host) }
         return left.codes < right.codes
+    }
+
+    func hasPrincipal(of other: AccessRule) -> Bool {
+        isForGroup == other.isForGroup && principal.isIdentical(to: other.principal)
     }
 
     private var codes: (UInt8, UInt8, UInt8, UInt8) {

@@ -3,7 +3,7 @@
 /// The rules of a cluster, compiled for quick answers; replaced as a whole when they change.
 ///
 /// The order of judging: an administrator passes; any rule that denies refuses; any rule that allows
-/// passes; everything else is refused.
+/// passes; everything else is refused. The rules of a principal's groups count as its own.
 ///
 /// Rules with `*` or a prefix do not reach topics whose names begin with `__cordwood`.
 ///
@@ -32,8 +32,12 @@ public final class AccessRules: Sendable {
     private let sources: [AccessRule]
     /// The compiled rules of each principal; the first are those for everybody.
     private let compiled: [PrincipalRules]
-    /// The places of the other principals.
-    private let places: [ExactName: Int]
+    /// The places of the users' rules, and of the groups'.
+    private let users: [ExactName: Int]
+    private let groups: [ExactName: Int]
+
+    /// Whether any rule is for a group.
+    package var hasGroups: Bool { !groups.isEmpty }
 
     /// No rules, in the mode `off`.
     public static let off = AccessRules([], mode: .off, version: 0)
@@ -60,24 +64,27 @@ public final class AccessRules: Sendable {
         sources = entries.map(\.source)
         let rules = entries.map(\.rule)
         var compiled = [PrincipalRules()]
-        var places: [ExactName: Int] = [:]
+        var users: [ExactName: Int] = [:]
+        var groups: [ExactName: Int] = [:]
         var start = 0
         while start < rules.count {
-            let principal = rules[start].principal
-            let end =
-                rules[start...].firstIndex { !$0.principal.isIdentical(to: principal) }
-                ?? rules.endIndex
+            let first = rules[start]
+            let end = rules[start...].firstIndex { !$0.hasPrincipal(of: first) } ?? rules.endIndex
             let own = PrincipalRules(rules, start..<end)
-            if principal == AccessRule.everybody {
+            if first.principal == AccessRule.everybody {
                 compiled[0] = own
+            } else if let group = first.group {
+                groups[ExactName(group)] = compiled.count
+                compiled.append(own)
             } else {
-                places[ExactName(principal)] = compiled.count
+                users[ExactName(first.principal)] = compiled.count
                 compiled.append(own)
             }
             start = end
         }
         self.compiled = compiled
-        self.places = places
+        self.users = users
+        self.groups = groups
     }
 
     /// Whether a request may go on: in the modes `off` and `watch` always.
@@ -105,7 +112,7 @@ public final class AccessRules: Sendable {
         on resource: Resource, _ principal: Principal, from host: String
     ) -> OperationSet {
         guard !administrators.contains(principal) else { return .all }
-        let own = places[ExactName(principal.name)]
+        let own = places(of: principal)
         var verdict = judge(resource, own, from: host)
         if resource.inheritsFromCluster {
             let cluster = judge(.cluster, own, from: host).permitted
@@ -123,7 +130,7 @@ public final class AccessRules: Sendable {
         _ operation: Operation, on resource: Resource, _ principal: Principal, from host: String
     ) -> Bool {
         !administrators.contains(principal)
-            && judge(resource, places[ExactName(principal.name)], from: host).denied
+            && judge(resource, places(of: principal), from: host).denied
                 .contains(OperationSet(operation))
     }
 
@@ -136,7 +143,7 @@ public final class AccessRules: Sendable {
         _ operation: Operation, of kind: ResourceKind, _ principal: Principal, from host: String
     ) -> Bool {
         guard !administrators.contains(principal) else { return true }
-        let own = places[ExactName(principal.name)]
+        let own = places(of: principal)
         let isPermitted = { (name: PatternTable.Name) -> Bool in
             var name = name
             if Resource(kind, name.text).isReserved {
@@ -146,9 +153,8 @@ public final class AccessRules: Sendable {
             return self.judge(name, of: kind, own, from: host).permitted
                 .contains(OperationSet(operation))
         }
-        return [own, 0].contains { place in
-            guard let place else { return false }
-            return compiled[place][kind].containsName(allowing: operation, where: isPermitted)
+        return own.contains { place in
+            compiled[place][kind].containsName(allowing: operation, where: isPermitted)
         }
     }
 
@@ -162,7 +168,7 @@ public final class AccessRules: Sendable {
             return Decision(reason: .administrator)
         }
         let isPermitted = permits(operation, on: resource, principal, from: host)
-        let candidates = [places[ExactName(principal.name)], 0].compactMap { $0 }
+        let candidates = places(of: principal)
             .flatMap { sources[compiled[$0].range] }
             .filter { $0.effect == (isPermitted ? .allow : .deny) }
         var rule = candidates.first { $0.applies(to: operation, on: resource, from: host) }
@@ -179,20 +185,27 @@ public final class AccessRules: Sendable {
         return Decision(reason: rule.map { .rule($0) } ?? .noRule)
     }
 
+    /// The places of the rules for a principal's name, for its groups, and for everybody.
+    private func places(of principal: Principal) -> [Int] {
+        var places = principal.groups.compactMap { groups[ExactName($0)] }
+        if let own = users[ExactName(principal.name)] { places.insert(own, at: 0) }
+        places.append(0)
+        return places
+    }
+
     private func judge(
-        _ resource: Resource, _ own: Int?, from host: String
+        _ resource: Resource, _ own: [Int], from host: String
     ) -> PatternTable.Verdict {
         let name = PatternTable.Name(resource.name, resource.isReserved ? .literal : .one)
         return judge(name, of: resource.kind, own, from: host)
     }
 
-    /// - Parameter own: The place of the principal's own rules.
+    /// - Parameter own: The places of the principal's rules.
     private func judge(
-        _ name: PatternTable.Name, of kind: ResourceKind, _ own: Int?, from host: String
+        _ name: PatternTable.Name, of kind: ResourceKind, _ own: [Int], from host: String
     ) -> PatternTable.Verdict {
         var verdict = PatternTable.Verdict()
-        compiled[0].judge(name, of: kind, from: host, &verdict)
-        if let own { compiled[own].judge(name, of: kind, from: host, &verdict) }
+        for place in own { compiled[place].judge(name, of: kind, from: host, &verdict) }
         return verdict
     }
 }

@@ -19,6 +19,8 @@ public struct RuleFilter: Sendable {
     public var nameMatch: NameMatch
     /// The name without `User:`.
     public var principal: String?
+    /// Whether the principal is a group, as in ``AccessRule``.
+    package var isForGroup = false
     public var host: String?
     public var operation: Operation?
     public var effect: AccessRule.Effect?
@@ -46,6 +48,7 @@ public struct RuleFilter: Sendable {
         (kind ?? rule.kind) == rule.kind && (operation ?? rule.operation) == rule.operation
             && (effect ?? rule.effect) == rule.effect
             && (principal?.isIdentical(to: rule.principal) ?? true)
+            && (principal == nil || isForGroup == rule.isForGroup)
             && (host?.isIdentical(to: rule.host) ?? true) && selects(rule.pattern)
     }
 

@@ -16,8 +16,8 @@ internal import Bytes
 ///  70  accept a key: 32 bytes fingerprint
 ///  71  set quotas: list of quotas; those with the limit 0 are removed
 ///
-/// rule:       u8 effect, text principal, u8 operation, u8 kind of resource, u8 1 for a prefix,
-///             text name, text host
+/// rule:       u8 effect, text principal, u8 operation, u8 kind of resource, u8 1 for a prefix
+///             plus 2 for a group's rule, text name, text host
 /// credential: u8 mechanism, u32 iterations, u8 size and salt, StoredKey, ServerKey; the mechanism
 ///             gives the size of the keys
 /// quota:      u8 1 with a user, 2 with a client id, 4 with an address, or their sum, and their texts;
@@ -112,7 +112,7 @@ extension AccessRule {
         bytes.appendText(principal)
         bytes.append(operation.rawValue)
         bytes.append(kind.rawValue)
-        bytes.append(pattern.isPrefix ? 1 : 0)
+        bytes.append((pattern.isPrefix ? 1 : 0) | (isForGroup ? 2 : 0))
         bytes.appendText(pattern.name)
         bytes.appendText(host)
     }
@@ -122,10 +122,11 @@ extension AccessRule {
         let principal = try reader.text()
         let operation: Operation = try reader.code()
         let kind: ResourceKind = try reader.code()
-        let isPrefix = try reader.integer(UInt8.self)
-        guard isPrefix <= 1 else { throw ByteReader.Malformed() }
-        let pattern = Pattern(try reader.text(), isPrefix: isPrefix == 1)
+        let flags = try reader.integer(UInt8.self)
+        guard flags <= 3 else { throw ByteReader.Malformed() }
+        let pattern = Pattern(try reader.text(), isPrefix: flags & 1 != 0)
         self.init(effect, principal, operation, on: kind, pattern, from: try reader.text())
+        isForGroup = flags & 2 != 0
     }
 }
 

@@ -27,6 +27,7 @@ internal import Bytes
 ///      …  list of failures of compaction: topic id, u32 partition, text
 ///      …  list of delayed purges: topic id, u32 partition, list of servers: u32
 ///      …  list of limits: text name, u16 percent in use, text remedy
+///      …  list of failed issuers: text name, text reason, u8 1 if earlier keys are in use
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -78,6 +79,11 @@ extension ServerReport {
             bytes.appendBigEndian(usage.percent)
             bytes.appendText(usage.remedy)
         }
+        bytes.appendList(issuerFailures) { failure, bytes in
+            bytes.appendText(failure.issuer)
+            bytes.appendText(failure.reason.shortened)
+            bytes.append(failure.hasKeys ? 1 : 0)
+        }
         return bytes
     }
 
@@ -121,6 +127,7 @@ extension ServerReport {
             cleaningFailures = reader.isAtEnd ? [] : try reader.failures()
             delayedPurges = reader.isAtEnd ? [] : try reader.delayedPurges()
             limits = reader.isAtEnd ? [] : try reader.limits()
+            issuerFailures = reader.isAtEnd ? [] : try reader.issuerFailures()
         } catch {
             return nil
         }
@@ -165,6 +172,13 @@ extension ByteReader {
         try list { reader throws(Malformed) in
             LimitUsage(
                 try reader.text(), percent: try reader.integer(), remedy: try reader.text())
+        }
+    }
+
+    fileprivate mutating func issuerFailures() throws(Malformed) -> [IssuerFailure] {
+        try list { reader throws(Malformed) in
+            IssuerFailure(
+                issuer: try reader.text(), reason: try reader.text(), hasKeys: try reader.flag())
         }
     }
 

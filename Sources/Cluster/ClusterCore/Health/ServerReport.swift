@@ -25,7 +25,7 @@ public struct ServerReport: Sendable, Equatable {
     public struct ClientPort: Sendable, Equatable {
         /// The name for messages, such as `gRPC`.
         public var name: String
-        /// Whether clients must present a certificate or a password.
+        /// Whether clients must present a certificate, a password or a token.
         public var requiresAuthentication: Bool
 
         /// A port with these values.
@@ -152,6 +152,7 @@ public struct ServerReport: Sendable, Equatable {
     public var cleaningFailures: [Failure] = []
     public var delayedPurges: [DelayedPurge] = []
     package var limits: [LimitUsage] = []
+    package var issuerFailures: [IssuerFailure] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

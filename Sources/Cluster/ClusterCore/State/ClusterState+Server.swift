@@ -41,8 +41,10 @@ extension ClusterState {
     package static let topicRulesLevel: UInt16 = 9
     /// The feature level from which the state has a schema registry, and topics validate schemas.
     package static let schemasLevel: UInt16 = 10
+    /// The feature level from which access rules and forwarded calls name the groups of tokens.
+    package static let groupRulesLevel: UInt16 = 11
     /// The highest feature level that this release knows.
-    public static let knownLevel = schemasLevel
+    public static let knownLevel = groupRulesLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

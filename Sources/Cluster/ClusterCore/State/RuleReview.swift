@@ -48,6 +48,9 @@ public struct RuleReview: Sendable {
     private let administrators: Administrators
     private let users: Names
     private let topics: Names
+    /// The prefixes of the users that tokens can name, and those of their groups.
+    package var tokenPrefixes: [String] = []
+    package var groupPrefixes: [String] = []
 
     /// A review for a server.
     ///
@@ -87,7 +90,16 @@ public struct RuleReview: Sendable {
     ///
     /// - Parameter host: The client's address; empty if none was given.
     public func warnings(forCheckOf principal: String, from host: String) -> [String] {
-        var warnings = [spelling(of: principal), exemption(of: principal)].compactMap { $0?.text }
+        warnings([spelling(of: principal), exemption(of: principal)], from: host)
+    }
+
+    /// The same for a check of a group's rules.
+    package func warnings(forCheckOfGroup group: String, from host: String) -> [String] {
+        warnings([spelling(ofGroup: group)], from: host)
+    }
+
+    private func warnings(_ findings: [Finding?], from host: String) -> [String] {
+        var warnings = findings.compactMap { $0?.text }
         if !host.isEmpty, AddressRange.address(of: host) == nil {
             warnings.append(
                 "\(TopicName.quoted(host)) is not an IP address, so every DENY rule with a host "
@@ -97,6 +109,10 @@ public struct RuleReview: Sendable {
     }
 
     private func findings(_ rule: AccessRule) -> [Finding] {
+        if let group = rule.group {
+            let operation = rule.effect == .deny ? operation(of: rule) : nil
+            return [spelling(ofGroup: group), resource(of: rule), operation].compactMap { $0 }
+        }
         guard rule.effect == .deny else {
             return [spelling(of: rule.principal), resource(of: rule)].compactMap { $0 }
         }
@@ -115,6 +131,10 @@ public struct RuleReview: Sendable {
         if usesDistinguishedNames, DistinguishedName(name)?.isCanonical == true { return nil }
         if name.hasOuterWhitespace { return .error("the principal begins or ends with whitespace") }
         if name.isInQuotes { return .error("the quotes are part of the principal") }
+        // An issuer may give its users any name.
+        if tokenPrefixes.contains(where: { !$0.isEmpty && name.utf8.starts(with: $0.utf8) }) {
+            return wildcard(in: name)
+        }
         if let type = Self.foreignTypes.first(where: {
             name.lowercased().utf8.starts(with: $0.utf8)
         }) {
@@ -130,15 +150,36 @@ public struct RuleReview: Sendable {
                 "the distinguished name is not in Kafka's RFC 2253 form, such as CN=shop,O=Example; "
                     + "cordwood clients shows the exact name of a connected client")
         }
-        if name.utf8.last == UInt8(ascii: "*") {
-            return .warning("a * in a principal is not a wildcard, unless it stands alone")
-        }
+        if let finding = wildcard(in: name) { return finding }
         if let user = users.similar(to: name) {
             return .warning("names are compared byte by byte, and this one differs from \(user)")
         }
         guard usesDistinguishedNames, !name.utf8.starts(with: "spiffe://".utf8) else { return nil }
         return .warning(
             "no user has this name, and certificates are matched by their distinguished name")
+    }
+
+    private func spelling(ofGroup name: String) -> Finding? {
+        if name.hasOuterWhitespace { return .error("the group begins or ends with whitespace") }
+        let isPrefix = { (prefix: String) in name.utf8.starts(with: prefix.utf8) }
+        if groupPrefixes.contains(where: isPrefix) {
+            return name.utf8.last == UInt8(ascii: "*")
+                ? .error("a * in a group is not a wildcard") : nil
+        }
+        if tokenPrefixes.contains(where: isPrefix) {
+            return .error("groups_claim is not set for the issuer of this group")
+        }
+        guard let prefix = tokenPrefixes.first else {
+            return .error("only tokens have groups, and auth.issuers is not set")
+        }
+        return .error(
+            "a group begins with the prefix of its issuer, as in "
+                + Principal.groupPrefix + prefix + name)
+    }
+
+    private func wildcard(in name: String) -> Finding? {
+        guard name.utf8.last == UInt8(ascii: "*") else { return nil }
+        return .warning("a * in a principal is not a wildcard, unless it stands alone")
     }
 
     private func exemption(of name: String) -> Finding? {

@@ -35,6 +35,11 @@ package final class AccessChanges {
 
     /// Throws if a server of an earlier release would refuse a change that the others accept.
     private func enable(_ change: AccessChange) throws(Fault) {
+        if case .addRules(let rules) = change, rules.contains(where: \.isForGroup) {
+            try gate.require(
+                ClusterState.groupRulesLevel, for: "a rule for a group", else: .invalidArgument)
+            try gate.mark(ClusterState.groupRulesLevel)
+        }
         guard case .setCredentials(_, let credentials, _) = change else { return }
         for size in credentials.map(\.salt.count)
         where !ScramCredential.earlierSaltRange.contains(size) {

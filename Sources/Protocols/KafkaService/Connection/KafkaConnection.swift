@@ -612,6 +612,8 @@ final class KafkaConnection: ChannelDuplexHandler {
             return drain()
         }
         let now = registry.seconds
+        // A waiting fetch must not return records from after the end of the session.
+        if login.hasEnded(at: now) { for fetch in fetches.values { fetch.expire() } }
         for request in underWay where now >= request.deadline { request.expire?() }
         guard waitsForQuota == 0 else { return }
         // The next check may come between the grant and `roomCame`.

@@ -31,7 +31,9 @@ extension KafkaConnection {
                     return close(because: "unsupported API key \(start.apiKey)")
                 }
                 guard login.takes(key, at: registry.seconds) else {
-                    return close(because: "received \(key.name) from an unauthenticated client")
+                    let note = login.isOpen ? ", whose session has expired" : ""
+                    return close(
+                        because: "received \(key.name) from an unauthenticated client\(note)")
                 }
                 guard isServed(key, start.apiVersion) else {
                     return refuseVersion(key, start.apiVersion, answer)

@@ -4,11 +4,17 @@ internal import AccessCore
 internal import Faults
 internal import KafkaProtocol
 
-// Access rules as Kafka's messages have them: a principal is `User:NAME`, everything else a code.
+// Access rules as Kafka's messages have them: a principal is `User:NAME` or `Group:NAME`, everything else
+// a code.
 
 extension AccessRule {
     /// The principal as Kafka writes it.
-    var kafkaPrincipal: String { Principal.typePrefix + principal }
+    var kafkaPrincipal: String { isForGroup ? principal : Principal.typePrefix + principal }
+
+    /// The principal of a rule for Kafka's text; `nil` for an unknown type.
+    fileprivate static func principal(inKafkaText text: String) -> String? {
+        Principal.namesGroup(text) ? text : text.removingBytes(prefix: Principal.typePrefix)
+    }
 
     /// Reads a rule to be created.
     init(_ creation: CreateAclsRequest.AclCreation) throws(Refusal) {
@@ -31,13 +37,14 @@ extension AccessRule {
                 .invalidRequest,
                 "the permission type must be ALLOW or DENY, not \(creation.permissionType)")
         }
-        guard let principal = creation.principal.removingBytes(prefix: Principal.typePrefix) else {
-            throw Refusal(.invalidRequest, "a principal must have the form User:NAME")
+        guard let principal = Self.principal(inKafkaText: creation.principal) else {
+            throw Refusal(.invalidRequest, "a principal must have the form User:NAME or Group:NAME")
         }
         self.init(
             effect, principal, operation, on: kind,
             Pattern(creation.resourceName, isPrefix: creation.resourcePatternType == 4),
             from: creation.host)
+        isForGroup = Principal.namesGroup(creation.principal)
         do throws(Fault) {
             try check()
         } catch {
@@ -59,9 +66,10 @@ extension RuleFilter {
             kind: try Self.value(resourceType, "resource type"), name: name,
             nameMatch: nameMatch,
             // No rule has an empty principal, nor one of another type.
-            principal: principal.map { $0.removingBytes(prefix: Principal.typePrefix) ?? "" },
+            principal: principal.map { AccessRule.principal(inKafkaText: $0) ?? "" },
             host: host, operation: try Self.value(operation, "operation"),
             effect: try Self.value(permissionType, "permission type"))
+        isForGroup = Principal.namesGroup(principal ?? "")
     }
 
     private static func value<Code: RawRepresentable<UInt8>>(

@@ -11,9 +11,9 @@ internal import Sasl
 
 /// SaslHandshake and SaslAuthenticate: log the client in.
 extension KafkaConnection {
-    /// The mechanisms for this client; PLAIN only where nobody can read the password on its way.
+    /// The mechanisms for this client; only SCRAM where others can read what it sends.
     private var mechanisms: [SaslMechanism] {
-        settings.saslMechanisms.filter { $0 != .plain || isPrivate }
+        settings.saslMechanisms.filter { $0.scram != nil || isPrivate }
     }
 
     func saslHandshake(_ request: SaslHandshakeRequest, _ version: Int16, _ answer: Answer) {
@@ -50,6 +50,14 @@ extension KafkaConnection {
         var user: String?
         do throws(SaslFailure) {
             switch login.phase {
+            case .chosen where login.mechanism == .oauthBearer:
+                guard let tokens = handlers.broker.tokenLogin(for: .kafka) else {
+                    return close(because: "OAUTHBEARER requires auth.issuers")
+                }
+                BearerExchange(tokens: tokens, reply: reply).begin(with: token)
+            case .refused(let message):
+                reply.fail(telling: message)
+                drain()
             case .chosen:
                 guard let scram = login.mechanism.scram else {
                     return check(try PlainMessage(token), reply)
@@ -126,7 +134,7 @@ extension KafkaConnection {
     ///
     /// - Returns: Whether it has been.
     func closeIfUserIsRemoved() -> Bool {
-        guard let identity = login.identity,
+        guard let identity = login.identity, identity.mechanism != .oauthBearer,
             handlers.credential(of: identity.user, identity.mechanism.credential) == nil
         else { return false }
         close(because: "the user \(identity.user) was removed")

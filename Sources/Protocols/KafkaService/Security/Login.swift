@@ -17,9 +17,11 @@ struct Login {
     enum Phase {
         /// ApiVersions and SaslHandshake may come.
         case new
-        /// Only SaslAuthenticate may come, here and in the next phase.
+        /// Only SaslAuthenticate may come, here and in the next two phases.
         case chosen
         case challenged(ScramExchange)
+        /// A token was refused; the client acknowledges that, and then gets this message.
+        case refused(String)
         case open
     }
 
@@ -60,7 +62,7 @@ struct Login {
     /// Version 0 of SaslHandshake announces them.
     var takesBareToken: Bool {
         switch phase {
-        case .chosen, .challenged: hasBareTokens
+        case .chosen, .challenged, .refused: hasBareTokens
         case .new, .open: false
         }
     }
@@ -69,16 +71,19 @@ struct Login {
     func takes(_ key: ApiKey, at now: Int64) -> Bool {
         switch phase {
         case .new: key == .apiVersions || key == .saslHandshake
-        case .chosen, .challenged: key == .saslAuthenticate
-        case .open: key == .saslHandshake || end.map { now <= $0 } ?? true
+        case .chosen, .challenged, .refused: key == .saslAuthenticate
+        case .open: key == .saslHandshake || !hasEnded(at: now)
         }
     }
+
+    /// Whether the client has to log in again before its next request.
+    func hasEnded(at now: Int64) -> Bool { end.map { now > $0 } ?? false }
 
     /// Whether a login may begin now: the first one, or at most one a second if logins end (KIP-368).
     func canBegin(at now: Int64) -> Bool {
         switch phase {
         case .new: true
-        case .chosen, .challenged: false
+        case .chosen, .challenged, .refused: false
         case .open: end != nil && now > since
         }
     }
@@ -95,6 +100,8 @@ struct Login {
     }
 
     mutating func challenge(_ exchange: ScramExchange) { phase = .challenged(exchange) }
+
+    mutating func refuse(telling message: String) { phase = .refused(message) }
 
     /// Ends the login with success, unless the connection had another identity before.
     ///

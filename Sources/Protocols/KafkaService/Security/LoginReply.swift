@@ -41,9 +41,7 @@ struct LoginReply: Sendable {
             answer.loop.scheduleTask(in: Self.refusalDelay) { answer.send { .close(reason) } }
             return
         }
-        var response = SaslAuthenticateResponse()
-        response.errorCode = .saslAuthenticationFailed
-        response.errorMessage = "authentication failed: invalid user name or password"
+        let response = Self.refusal("invalid user name or password")
         let bytes = ResponseEncoder.encode(
             response, .saslAuthenticate, version, answer.correlationID)
         answer.loop.scheduleTask(in: Self.refusalDelay) {
@@ -51,5 +49,18 @@ struct LoginReply: Sendable {
                 if case .buffers(let buffers) = bytes { .last(buffers, reason) } else { bytes }
             }
         }
+    }
+
+    /// Tells the client why the login has failed, as far as its version can be told.
+    func fail(telling message: String) {
+        guard let version else { return answer.send { .nothing } }
+        answer.send(Self.refusal(message), .saslAuthenticate, version)
+    }
+
+    private static func refusal(_ message: String) -> SaslAuthenticateResponse {
+        var response = SaslAuthenticateResponse()
+        response.errorCode = .saslAuthenticationFailed
+        response.errorMessage = "authentication failed: \(message)"
+        return response
     }
 }

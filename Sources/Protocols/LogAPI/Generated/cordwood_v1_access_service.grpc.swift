@@ -87,6 +87,19 @@ public enum Cordwood_V1_AccessService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "DescribeCaller" metadata.
+        public enum DescribeCaller: Sendable {
+            /// Request type for "DescribeCaller".
+            public typealias Input = Cordwood_V1_DescribeCallerRequest
+            /// Response type for "DescribeCaller".
+            public typealias Output = Cordwood_V1_DescribeCallerResponse
+            /// Descriptor for "DescribeCaller".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.AccessService"),
+                method: "DescribeCaller",
+                type: .unary
+            )
+        }
         /// Namespace for "ListUsers" metadata.
         public enum ListUsers: Sendable {
             /// Request type for "ListUsers".
@@ -198,6 +211,7 @@ public enum Cordwood_V1_AccessService: Sendable {
             RemoveAccessRules.descriptor,
             CheckAccess.descriptor,
             SetAccessMode.descriptor,
+            DescribeCaller.descriptor,
             ListUsers.descriptor,
             SetUserCredentials.descriptor,
             RemoveUser.descriptor,
@@ -326,6 +340,24 @@ extension Cordwood_V1_AccessService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_SetAccessModeRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_SetAccessModeResponse>
+
+        /// Handle the "DescribeCaller" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the identity of the caller. Any authenticated caller may ask.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_DescribeCallerRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_DescribeCallerResponse` messages.
+        func describeCaller(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_DescribeCallerRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DescribeCallerResponse>
 
         /// Handle the "ListUsers" method.
         ///
@@ -576,6 +608,24 @@ extension Cordwood_V1_AccessService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_SetAccessModeResponse>
 
+        /// Handle the "DescribeCaller" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the identity of the caller. Any authenticated caller may ask.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeCallerRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_DescribeCallerResponse` message.
+        func describeCaller(
+            request: GRPCCore.ServerRequest<Cordwood_V1_DescribeCallerRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DescribeCallerResponse>
+
         /// Handle the "ListUsers" method.
         ///
         /// > Source IDL Documentation:
@@ -823,6 +873,24 @@ extension Cordwood_V1_AccessService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_SetAccessModeResponse
 
+        /// Handle the "DescribeCaller" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the identity of the caller. Any authenticated caller may ask.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_DescribeCallerRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_DescribeCallerResponse` to respond with.
+        func describeCaller(
+            request: Cordwood_V1_DescribeCallerRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_DescribeCallerResponse
+
         /// Handle the "ListUsers" method.
         ///
         /// > Source IDL Documentation:
@@ -1030,6 +1098,17 @@ extension Cordwood_V1_AccessService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_AccessService.Method.DescribeCaller.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DescribeCallerRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DescribeCallerResponse>(),
+            handler: { request, context in
+                try await self.describeCaller(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_AccessService.Method.ListUsers.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListUsersRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListUsersResponse>(),
@@ -1172,6 +1251,17 @@ extension Cordwood_V1_AccessService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_SetAccessModeResponse> {
         let response = try await self.setAccessMode(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func describeCaller(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_DescribeCallerRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DescribeCallerResponse> {
+        let response = try await self.describeCaller(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -1328,6 +1418,19 @@ extension Cordwood_V1_AccessService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_SetAccessModeResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_SetAccessModeResponse>(
             message: try await self.setAccessMode(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func describeCaller(
+        request: GRPCCore.ServerRequest<Cordwood_V1_DescribeCallerRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DescribeCallerResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_DescribeCallerResponse>(
+            message: try await self.describeCaller(
                 request: request.message,
                 context: context
             ),
@@ -1567,6 +1670,29 @@ extension Cordwood_V1_AccessService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_SetAccessModeResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_SetAccessModeResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "DescribeCaller" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the identity of the caller. Any authenticated caller may ask.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeCallerRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_DescribeCallerRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_DescribeCallerResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func describeCaller<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_DescribeCallerRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_DescribeCallerRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DescribeCallerResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeCallerResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "ListUsers" method.
@@ -1939,6 +2065,40 @@ extension Cordwood_V1_AccessService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_AccessService.Method.SetAccessMode.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "DescribeCaller" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the identity of the caller. Any authenticated caller may ask.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_DescribeCallerRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_DescribeCallerRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_DescribeCallerResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func describeCaller<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_DescribeCallerRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_DescribeCallerRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DescribeCallerResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeCallerResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_AccessService.Method.DescribeCaller.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -2369,6 +2529,35 @@ extension Cordwood_V1_AccessService.ClientProtocol {
         )
     }
 
+    /// Call the "DescribeCaller" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the identity of the caller. Any authenticated caller may ask.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_DescribeCallerRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func describeCaller<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_DescribeCallerRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeCallerResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.describeCaller(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_DescribeCallerRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_DescribeCallerResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "ListUsers" method.
     ///
     /// > Source IDL Documentation:
@@ -2765,6 +2954,39 @@ extension Cordwood_V1_AccessService.ClientProtocol {
             metadata: metadata
         )
         return try await self.setAccessMode(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "DescribeCaller" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the identity of the caller. Any authenticated caller may ask.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func describeCaller<Result>(
+        _ message: Cordwood_V1_DescribeCallerRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DescribeCallerResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_DescribeCallerRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.describeCaller(
             request: request,
             options: options,
             onResponse: handleResponse

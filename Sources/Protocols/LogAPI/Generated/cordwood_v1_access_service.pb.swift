@@ -37,6 +37,7 @@ public nonisolated struct Cordwood_V1_AccessRule: Sendable {
   public var effect: String = String()
 
   /// The name of a user or of a certificate. "*" is everybody, callers without a name included.
+  /// "Group:NAME" is every caller whose token has this group.
   public var principal: String = String()
 
   /// The operation by its name in Kafka, such as "READ", "DESCRIBE_CONFIGS" or "ALL".
@@ -206,7 +207,7 @@ public nonisolated struct Cordwood_V1_CheckAccessRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The name of a user or of a certificate.
+  /// The name of a user or of a certificate, or "Group:NAME".
   public var principal: String = String()
 
   /// The operation by its name in Kafka.
@@ -256,6 +257,37 @@ public nonisolated struct Cordwood_V1_CheckAccessResponse: Sendable {
   public init() {}
 
   fileprivate var _rule: Cordwood_V1_AccessRule? = nil
+}
+
+/// A question about the caller itself.
+public nonisolated struct Cordwood_V1_DescribeCallerRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The identity of a caller.
+public nonisolated struct Cordwood_V1_DescribeCallerResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The name that access rules match.
+  public var principal: String = String()
+
+  /// "nothing", "certificate", "password", "token" or "local".
+  public var proof: String = String()
+
+  /// The groups of its token, with the issuer's prefix and without "Group:".
+  public var groups: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 /// Whether the access rules decide.
@@ -1030,6 +1062,65 @@ nonisolated extension Cordwood_V1_CheckAccessResponse: SwiftProtobuf.Message, Sw
     if lhs._rule != rhs._rule {return false}
     if lhs.mode != rhs.mode {return false}
     if lhs.warnings != rhs.warnings {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_DescribeCallerRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".DescribeCallerRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_DescribeCallerRequest, rhs: Cordwood_V1_DescribeCallerRequest) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_DescribeCallerResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".DescribeCallerResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}principal\0\u{1}proof\0\u{1}groups\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.principal) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.proof) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.principal.isEmpty {
+      try visitor.visitSingularStringField(value: self.principal, fieldNumber: 1)
+    }
+    if !self.proof.isEmpty {
+      try visitor.visitSingularStringField(value: self.proof, fieldNumber: 2)
+    }
+    if !self.groups.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.groups, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_DescribeCallerResponse, rhs: Cordwood_V1_DescribeCallerResponse) -> Bool {
+    if lhs.principal != rhs.principal {return false}
+    if lhs.proof != rhs.proof {return false}
+    if lhs.groups != rhs.groups {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

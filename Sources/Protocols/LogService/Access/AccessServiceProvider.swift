@@ -36,6 +36,12 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
 
     // MARK: Rules
 
+    private static func message(_ rule: AccessRule) -> Cordwood_V1_AccessRule {
+        var message = Cordwood_V1_AccessRule(rule)
+        message.principal = rule.principalText
+        return message
+    }
+
     func listAccessRules(
         request: ServerRequest<Cordwood_V1_ListAccessRulesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListAccessRulesResponse> {
@@ -43,14 +49,15 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let scope = serviceContext.scope(of: request.metadata, context)
             let admin = try scope.accessAdmin(for: .describe)
             let filter = try request.message.filter.filter()
-            // Rules may be stored with either spelling of the principal.
+            // Rules may be stored with either spelling of a user.
             var (plain, typed) = (filter, filter)
             plain.principal = filter.principal.map(scope.principalName)
+            plain.isForGroup = Principal.namesGroup(filter.principal ?? "")
             typed.principal = plain.principal.map { Principal.typePrefix + $0 }
             let rules = admin.accessRules
             let selected = rules.rules.filter { plain.selects($0) || typed.selects($0) }
             return .with {
-                $0.rules = selected.map(Cordwood_V1_AccessRule.init)
+                $0.rules = selected.map(Self.message)
                 $0.mode = rules.mode.word
                 $0.warnings = admin.ruleReview(topics: scope.topics.map(\.name))
                     .warnings(for: selected)
@@ -67,6 +74,7 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                 () throws(Fault) -> [AccessRule] in
                 try request.message.rules.map { message throws(Fault) in
                     var rule = try message.rule()
+                    rule.isForGroup = Principal.namesGroup(rule.principal)
                     rule.principal = scope.principalName(rule.principal)
                     return rule
                 }
@@ -87,12 +95,13 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             }
             // Rules that are stored for `User:alice` can be removed without those for `alice`.
             var filter = filters[0]
+            filter.isForGroup = Principal.namesGroup(filter.principal ?? "")
             if !admin.accessRules.rules.contains(where: filter.selects) {
                 filter.principal = filter.principal.map(scope.principalName)
             }
             let removed = Array(try await admin.removeAccessRules([filter]).joined())
             scope.recordResult(.removedRules(removed))
-            return .with { $0.rules = removed.map(Cordwood_V1_AccessRule.init) }
+            return .with { $0.rules = removed.map(Self.message) }
         }
     }
 
@@ -108,14 +117,25 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                 request.resourceType, "resource type", ResourceKind.init(kafkaName:))
             let (rules, name) = (admin.accessRules, scope.principalName(request.principal))
             // Administrators are named with a proof, so a name alone is none.
+            var principal = Principal(name: name, proof: .nothing)
+            var warnings: [String]
+            if let group = request.principal.removingBytes(prefix: Principal.groupPrefix) {
+                (principal.name, principal.groups) = ("", [group])
+                warnings = admin.ruleReview().warnings(forCheckOfGroup: group, from: request.host)
+            } else {
+                warnings = admin.ruleReview().warnings(forCheckOf: name, from: request.host)
+                if rules.hasGroups {
+                    warnings.append("the groups of a token count too; check each as Group:NAME")
+                }
+            }
             let decision = rules.decision(
                 operation, on: kind == .cluster ? .cluster : Resource(kind, request.name),
-                Principal(name: name, proof: .nothing), from: request.host)
+                principal, from: request.host)
             return .with {
                 $0.allowed = decision.isAllowed
-                if case .rule(let rule) = decision.reason { $0.rule = .init(rule) }
+                if case .rule(let rule) = decision.reason { $0.rule = Self.message(rule) }
                 $0.mode = rules.mode.word
-                $0.warnings = admin.ruleReview().warnings(forCheckOf: name, from: request.host)
+                $0.warnings = warnings
             }
         }
     }
@@ -138,6 +158,20 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
     }
 
     // MARK: Users
+
+    func describeCaller(
+        request: ServerRequest<Cordwood_V1_DescribeCallerRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_DescribeCallerResponse> {
+        try await answer {
+            let scope = serviceContext.scope(of: request.metadata, context)
+            try scope.requirePrincipal()
+            return .with {
+                $0.principal = scope.caller.principal.name
+                $0.proof = "\(scope.caller.principal.proof)"
+                $0.groups = scope.caller.principal.groups
+            }
+        }
+    }
 
     func listUsers(
         request: ServerRequest<Cordwood_V1_ListUsersRequest>, context: ServerContext

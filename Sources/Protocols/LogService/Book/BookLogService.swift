@@ -98,7 +98,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
     func produceStream(
         request: StreamingServerRequest<Log_V1_ProduceRequest>, context: ServerContext
     ) async throws -> StreamingServerResponse<Log_V1_ProduceResponse> {
-        let lifetime = CallLifetime(drain: serviceContext.drain, metadata: request.metadata)
+        let lifetime = serviceContext.lifetime(ofProducer: request.metadata, context)
         let scope = serviceContext.scope(of: request.metadata, context)
         let partition = try await withStatus { try self.partition(in: scope, for: .write) }
         if let leader = try leader(of: partition, for: request.metadata) {

@@ -5,18 +5,20 @@ internal import BrokerRuntime
 internal import Faults
 internal import GRPCCore
 internal import LogAPI
+internal import Tokens
 
-/// Authenticates gRPC calls that bring a password or the ticket of a forwarded call, and refuses
-/// anonymous ones where authentication is required.
+/// Authenticates gRPC calls that bring a password, a token or the ticket of a forwarded call, and
+/// refuses anonymous ones where authentication is required.
 ///
 /// Such a call gets an entry of its own in the ``CallerTable``, in place of its connection's.
 struct AuthenticationInterceptor: ServerInterceptor {
-    /// The metadata key of a password.
+    /// The metadata key of a password or a token.
     static let passwordKey = "authorization"
 
     private let broker: GuardedBroker
     private let callers: CallerTable
     private let login: PasswordLogin?
+    private let tokens: TokenLogin?
     private let isRequired: Bool
     /// Any client can send tickets, and the peer port answers only so many calls at a time.
     private let redemptions = AddressLimiter(runningMax: 16, waitingMax: 4096)
@@ -25,6 +27,7 @@ struct AuthenticationInterceptor: ServerInterceptor {
         self.broker = broker
         self.callers = callers
         self.login = login
+        tokens = broker.tokenLogin(for: .grpc)
         self.isRequired = isRequired
     }
 
@@ -57,9 +60,11 @@ struct AuthenticationInterceptor: ServerInterceptor {
     /// Gives a call its own caller; `nil` if it has that of its connection.
     private func authenticate(_ metadata: inout Metadata) async throws(Fault) -> CallEntry? {
         let ticket = metadata[binaryValues: Caller.ticketKey].first { _ in true }
-        // Other schemes are for proxies on the way.
-        let header = metadata[stringValues: Self.passwordKey].first(where: PasswordLogin.isBasic)
-        guard ticket != nil || header != nil else { return nil }
+        // Other schemes are for proxies on the way, and so are tokens if no issuer is trusted.
+        let headers = metadata[stringValues: Self.passwordKey]
+        let header = headers.first(where: PasswordLogin.isBasic)
+        let bearer = tokens == nil ? nil : headers.compactMap(BearerMessage.init(header:)).first
+        guard ticket != nil || header != nil || bearer != nil else { return nil }
         guard let connection = callers.connection(of: metadata) else { throw .connectionClosing }
         // Its certificate has proven that a server names the caller.
         if connection.isServer, Caller(passedOnIn: metadata) != nil { return nil }
@@ -70,6 +75,14 @@ struct AuthenticationInterceptor: ServerInterceptor {
             own.isServer = true
         } else if let header, let login {
             own.caller = try await logIn(header, with: login, over: connection, metadata)
+        } else if let bearer, let tokens {
+            do throws(TokenRefusal) {
+                own.caller = try await tokens.logIn(
+                    bearer, over: connection.caller, isEncrypted: connection.isEncrypted)
+            } catch {
+                throw Fault(error)
+            }
+            connection.client?.note(own.caller)
         }
         let entry = CallEntry(own, in: callers)
         metadata.replaceOrAddString("\(entry.number)", forKey: CallerTable.key)

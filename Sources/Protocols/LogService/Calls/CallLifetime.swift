@@ -13,12 +13,14 @@ struct CallLifetime: Sendable {
     private let drain: ServiceDrain?
     /// The caller's deadline.
     private let deadline: ContinuousClock.Instant?
+    private let session: SessionCheck?
 
     /// The lifetime of a call.
     ///
     /// - Parameter drain: `nil` for a call that may finish while the server stops.
-    init(drain: ServiceDrain?, metadata: Metadata) {
+    init(drain: ServiceDrain?, metadata: Metadata, session: SessionCheck? = nil) {
         self.drain = drain
+        self.session = session
         deadline = metadata.timeout.map { ContinuousClock.now + $0 }
     }
 
@@ -34,7 +36,10 @@ struct CallLifetime: Sendable {
         defer { drain?.remove(registration) }
         return try await withRPCCancellationHandler {
             try await withThrowingTaskGroup(of: Outcome<Value>.self) { group in
-                group.addTask { .finished(try await part()) }
+                group.addTask {
+                    guard let session else { return .finished(try await part()) }
+                    return .finished(try await withPeriodicCheck(session.run, during: part))
+                }
                 group.addTask { .ended(await end.wait()) }
                 defer { group.cancelAll() }
                 do {

@@ -6,8 +6,8 @@ internal import Faults
 internal import GRPCCore
 internal import LogAPI
 
-/// Limits the number of streams, and ends those whose caller has lost its password, its certificate or
-/// its right.
+/// Limits the number of streams, and ends those whose caller has lost its password, its certificate,
+/// its token or its right.
 ///
 /// Handlers check rights before each message, and this type does the same for the password. An idle
 /// stream ends at the next periodic check.
@@ -35,7 +35,9 @@ struct StreamInterceptor: ServerInterceptor {
         let (caller, right) = (scope.caller, right(for: method))
         let hasPassword = caller.credential != nil
         let slot = try takeSlot()
-        guard hasPassword || caller.validUntil != nil || right != nil else {
+        // A producer's stream ends by its lifetime instead, which lets it answer what it has taken.
+        let session = method.method == "ProduceStream" ? nil : SessionCheck(scope, broker)
+        guard hasPassword || session != nil || right != nil else {
             return try await next(request, context).wrappingProducer { produce, writer in
                 defer { withExtendedLifetime(slot) {} }
                 return try await produce(writer)
@@ -58,8 +60,7 @@ struct StreamInterceptor: ServerInterceptor {
             defer { withExtendedLifetime(slot) {} }
             return try await withPeriodicCheck {
                 try checkPassword()
-                // The client connects again, for which it needs a valid certificate.
-                if broker.hasEnded(caller) { throw Fault.connectionClosing.rpcError() }
+                try session?.run()
                 if let right { try scope.requireStill(right.operation, on: right.resource) }
             } during: {
                 try await produce(hasPassword ? writer.preceded { try checkPassword() } : writer)

@@ -24,7 +24,7 @@ struct HeartbeatStream: Sendable {
     var response: StreamingServerResponse<Cordwood_V1_HeartbeatResponse> {
         let lifetime = CallLifetime(drain: serviceContext.drain, metadata: request.metadata)
         let scope = serviceContext.scope(of: request.metadata, context)
-        let call = PassedCall(context, request.metadata, of: scope.caller)
+        let call = PassedCall(context, request.metadata, in: scope)
         return StreamingServerResponse(metadata: [:]) { writer in
             try await withStatus {
                 try await lifetime.run {

@@ -47,7 +47,7 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
     func produceStream(
         request: StreamingServerRequest<Cordwood_V1_ProduceStreamRequest>, context: ServerContext
     ) async throws -> StreamingServerResponse<Cordwood_V1_ProduceStreamResponse> {
-        let lifetime = CallLifetime(drain: serviceContext.drain, metadata: request.metadata)
+        let lifetime = serviceContext.lifetime(ofProducer: request.metadata, context)
         let pipeline = Pipeline<PendingProduce>(
             countMax: settings.windowCountMax, bytesMax: settings.windowBytesMax)
         let target = StreamTarget(serviceContext, context, request.metadata)
@@ -96,7 +96,7 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
                             }
                         } during: {
                             if parts.count <= 1 { return try await consumption.run(positions) }
-                            let call = PassedCall(context, request.metadata, of: scope.caller)
+                            let call = PassedCall(context, request.metadata, in: scope)
                             try await consumption.run(
                                 parts, of: message, call, serviceContext.relay)
                         }

@@ -2,13 +2,15 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import Bytes
+internal import ClusterCore
 internal import GRPCCore
 
 // The caller of a call that one server passes on to another, in the call's metadata:
 //
-//     byte 0    proof (Principal.Proof)
+//     byte 0    proof (Principal.Proof), plus 128 with groups
 //     byte 1    length of the address
-//     bytes 2…  address, then the principal's name
+//     bytes 2…  address; with groups u16 count, and u16 length and text of each; the principal's name
 //
 // A server reads it only from connections with the certificate of another server. On other connections
 // it redeems the call's ticket for these bytes. The server that the client has reached ends the call
@@ -19,22 +21,41 @@ extension Caller {
     /// The metadata key of the ticket of a forwarded call.
     static let ticketKey = "cordwood-ticket-bin"
 
+    private static let groupsFlag: UInt8 = 128
+
     /// The bytes for the metadata of a call that is passed on.
-    var passedOn: [UInt8] {
+    func passedOn(withGroups: Bool) -> [UInt8] {
         let address = host.utf8.prefix(Int(UInt8.max))
-        return [principal.proof.rawValue, UInt8(address.count)] + address + principal.name.utf8
+        var bytes = [principal.proof.rawValue, UInt8(address.count)] + address
+        if withGroups, !principal.groups.isEmpty {
+            bytes[0] |= Self.groupsFlag
+            bytes.appendBigEndian(UInt16(principal.groups.count))
+            for group in principal.groups { bytes.appendText(group) }
+        }
+        return bytes + principal.name.utf8
     }
 
     /// The caller that another server has named; `nil` if it has not.
     convenience init?(passedOnIn metadata: Metadata) {
         guard let bytes = metadata[binaryValues: Self.passedOnKey].first(where: { _ in true }),
-            bytes.count >= 2, let proof = Principal.Proof(rawValue: bytes[0]),
-            bytes.count >= 2 + Int(bytes[1])
+            let first = bytes.first, let proof = Principal.Proof(rawValue: first & ~Self.groupsFlag)
         else { return nil }
-        let end = 2 + Int(bytes[1])
-        self.init(
-            principal: Principal(
-                name: String(decoding: bytes[end...], as: UTF8.self), proof: proof),
-            host: String(decoding: bytes[2..<end], as: UTF8.self))
+        var reader = ByteReader(Array(bytes.dropFirst()))
+        var principal = Principal(name: "", proof: proof)
+        let host: String
+        do throws(ByteReader.Malformed) {
+            host = String(
+                decoding: try reader.fixed(Int(try reader.integer(UInt8.self))), as: UTF8.self)
+            if first & Self.groupsFlag != 0 {
+                principal.groups = try reader.list(UInt16.self) {
+                    reader throws(ByteReader.Malformed) in
+                    try reader.text()
+                }
+            }
+        } catch {
+            return nil
+        }
+        principal.name = String(decoding: bytes.suffix(reader.remainingCount), as: UTF8.self)
+        self.init(principal: principal, host: host)
     }
 }

@@ -8,21 +8,29 @@ internal import LogAPI
 struct PassedCall: Sendable {
     /// The largest message in either direction, in bytes: above any that a server accepts.
     private static let messageBytesMax = 128 << 20
+    /// A larger caller travels by the ticket alone, since HTTP/2 limits all headers to 16 KiB.
+    private static let callerBytesMax = 4 << 10
 
     let method: MethodDescriptor
     /// The client's metadata, with the mark of a call that is passed on, and its caller.
     let metadata: Metadata
     let caller: Caller
+    /// The caller as the other server reads it.
+    let callerBytes: [UInt8]
     /// The client's deadline.
     private let deadline: ContinuousClock.Instant?
 
-    init(_ context: ServerContext, _ metadata: Metadata, of caller: Caller) {
+    init(_ context: ServerContext, _ metadata: Metadata, in scope: RequestScope) {
         method = context.descriptor
-        self.caller = caller
+        caller = scope.caller
+        callerBytes = caller.passedOn(withGroups: scope.forwardsGroups)
         deadline = metadata.timeout.map { ContinuousClock.now + $0 }
         var passed = metadata.withoutTransportKeys
         passed.replaceOrAddString(CallRoute.passed.rawValue, forKey: CallRoute.key)
-        passed.replaceOrAddBinary(caller.passedOn, forKey: Caller.passedOnKey)
+        passed.removeAllValues(forKey: Caller.passedOnKey)
+        if callerBytes.count <= Self.callerBytesMax {
+            passed.addBinary(callerBytes, forKey: Caller.passedOnKey)
+        }
         passed.replaceOrAddString("cordwood-server", forKey: "user-agent")
         self.metadata = passed
     }

@@ -24,7 +24,7 @@ final class PassedStreams<Request: Message, Response: Message>: Sendable {
 
     init(_ relay: Relay, _ context: ServerContext, _ metadata: Metadata, in scope: RequestScope) {
         self.relay = relay
-        call = PassedCall(context, metadata, of: scope.caller)
+        call = PassedCall(context, metadata, in: scope)
         // While this server stops, the others may answer what they have received.
         lifetime = CallLifetime(drain: nil, metadata: metadata)
     }

@@ -42,7 +42,7 @@ struct Relay: Sendable {
         _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope,
         to server: ServerDescription
     ) async throws -> ServerResponse<Response> {
-        let call = PassedCall(context, request.metadata, of: scope.caller)
+        let call = PassedCall(context, request.metadata, in: scope)
         // While this server stops, the other one may finish what it has begun.
         let lifetime = CallLifetime(drain: nil, metadata: request.metadata)
         return try await lifetime.run {
@@ -67,7 +67,7 @@ struct Relay: Sendable {
         _ request: ServerRequest<Request>, _ context: ServerContext, in scope: RequestScope,
         to server: ServerDescription, flow: ResponseFlow
     ) -> StreamingServerResponse<Response> {
-        let call = PassedCall(context, request.metadata, of: scope.caller)
+        let call = PassedCall(context, request.metadata, in: scope)
         let lifetime = CallLifetime(drain: drain, metadata: request.metadata)
         let metadata: Metadata = [CallRoute.leaderKey: .string(server.grpcAddress)]
         return StreamingServerResponse(metadata: metadata) { writer in
@@ -155,7 +155,7 @@ struct Relay: Sendable {
         {
             return try await withClient(of: server) { try await body($0, call.metadata) }
         }
-        return try await broker.withTicket(for: call.caller.passedOn, to: server.number) { ticket in
+        return try await broker.withTicket(for: call.callerBytes, to: server.number) { ticket in
             var metadata = call.metadata
             metadata.addBinary(ticket, forKey: Caller.ticketKey)
             return try await withClient(of: server) { [metadata] in try await body($0, metadata) }

@@ -38,7 +38,10 @@ enum OpenAPI {
                             "password",
                             .object([
                                 .init("type", .string("http")), .init("scheme", .string("basic")),
-                            ]))
+                            ])),
+                        .init(
+                            "token",
+                            .members(["type": .string("http"), "scheme": .string("bearer")])),
                     ])),
             ])),
     ])

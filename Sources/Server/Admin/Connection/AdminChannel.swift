@@ -12,7 +12,8 @@ struct AdminChannel: ServerChildChannel {
     typealias Value = HTTP1Channel.Value
 
     private static let idleTimeout = TimeAmount.seconds(15)
-    private static let headerBytesMax = 16 << 10
+    /// Room for the largest token, and 8 KiB.
+    private static let headerBytesMax = 24 << 10
 
     private let http: HTTP1Channel
     private let tls: TLSPort?

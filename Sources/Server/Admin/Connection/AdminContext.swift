@@ -18,6 +18,8 @@ struct AdminContext: RequestContext {
     let channel: any Channel
     /// The person or program that asks; without a name before ``Identity`` has looked.
     var caller: Caller
+    /// Whether the connection uses TLS; known once ``Identity`` has looked.
+    var isEncrypted = false
 
     var maxUploadSize: Int { Self.bodyBytesMax }
 
@@ -28,7 +30,7 @@ struct AdminContext: RequestContext {
             principal: .anonymous, host: source.channel.remoteAddress?.hostAndZone ?? "unknown")
     }
 
-    /// Throws ``Faults/ErrorCode/notAuthenticated`` unless the caller has a certificate or a password.
+    /// Throws ``Faults/ErrorCode/notAuthenticated`` unless the caller has proven its name.
     func requireAuthentication() throws(HTTPFault) {
         guard caller.principal.proof == .nothing else { return }
         throw HTTPFault(.unauthorized, .authenticationRequired)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Bytes
 internal import Faults
 internal import GRPCCore
@@ -7,6 +8,7 @@ internal import GRPCProtobuf
 internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
+internal import Tokens
 
 /// An error with its HTTP status.
 struct HTTPFault: Error {
@@ -16,6 +18,15 @@ struct HTTPFault: Error {
     init(_ status: HTTPResponse.Status, _ fault: Fault) {
         self.status = status
         self.fault = fault
+    }
+
+    init(_ refusal: TokenRefusal) {
+        switch refusal.kind {
+        case .invalid, .expired: status = .unauthorized
+        case .unencrypted: status = .forbidden
+        case .undecided: status = .serviceUnavailable
+        }
+        fault = Fault(refusal)
     }
 }
 

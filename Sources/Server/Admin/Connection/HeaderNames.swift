@@ -6,6 +6,8 @@ internal import HTTPTypes
 extension HTTPField.Name {
     /// Shows that a request does not come from another site's page, which cannot send it.
     static let cordwood = known("X-Cordwood")
+    /// Has the value `token` if the browser is not to prompt for a password.
+    static let cordwoodLogin = known("X-Cordwood-Login")
     static let lastEventID = known("Last-Event-ID")
     static let referrerPolicy = known("Referrer-Policy")
     static let secFetchSite = known("Sec-Fetch-Site")

@@ -9,8 +9,9 @@ internal import HTTPTypes
 internal import Hummingbird
 internal import NIOCore
 internal import Records
+internal import Tokens
 
-/// Finds out who asks: by a certificate, or by a name and a password (HTTP Basic).
+/// Finds out who asks: by a certificate, a name and a password (Basic), or a token (Bearer).
 struct Identity: RouterMiddleware {
     let hasTLS: Bool
     let broker: GuardedBroker
@@ -34,7 +35,15 @@ struct Identity: RouterMiddleware {
             if !broker.hasEnded(caller) { context.caller = caller }
         }
         let isPrivate = isEncrypted || context.caller.isOnThisMachine
-        if let header = request.headers[.authorization] {
+        context.isEncrypted = isEncrypted
+        if let bearer = request.bearer, let tokens = broker.tokenLogin(for: .http) {
+            do throws(TokenRefusal) {
+                context.caller = try await tokens.logIn(
+                    bearer, over: context.caller, isEncrypted: isEncrypted)
+            } catch {
+                throw HTTPFault(error)
+            }
+        } else if let header = request.headers[.authorization] {
             do throws(Fault) {
                 context.caller = try await login.logIn(
                     header, over: context.caller, isEncrypted: isEncrypted, .http)
@@ -63,6 +72,20 @@ struct Identity: RouterMiddleware {
     private static func isDenial(_ error: any Error) -> Bool {
         (error as? Fault)?.code == .accessDenied || (error as? RPCError)?.code == .permissionDenied
             || (error as? HTTPFault)?.fault.code == .notAuthenticated
+    }
+}
+
+extension Request {
+    fileprivate var bearer: BearerMessage? {
+        headers[.authorization].flatMap(BearerMessage.init(header:))
+    }
+
+    /// Replaces the challenge for a password if the client uses tokens (RFC 6750, section 3).
+    func adaptChallenge(of response: inout Response) {
+        guard response.status == .unauthorized, bearer != nil || headers[.cordwoodLogin] == "token"
+        else { return }
+        response.headers[.wwwAuthenticate] =
+            #"Bearer realm="Cordwood""# + (bearer == nil ? "" : #", error="invalid_token""#)
     }
 }
 

@@ -30,6 +30,7 @@ struct PortGuard: RouterMiddleware {
         } catch {
             response = ErrorResponse.make(of: error)
         }
+        request.adaptChallenge(of: &response)
         response.headers[.contentSecurityPolicy] = Self.policy
         response.headers[.xContentTypeOptions] = "nosniff"
         response.headers[.referrerPolicy] = "no-referrer"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
 
+import { awaitsRenewal, credentials } from "./login.js";
+
 const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 
 /** A request that failed, for people. */
@@ -37,13 +39,19 @@ export async function ask(path, { method = "GET", body, signal, isLogin = false 
     const message = 'A browser cannot send the names "." and "..".';
     throw new Refusal(400, { message, hint: "Use the command line for this name." });
   }
+  const headers = await credentials();
+  if (awaitsRenewal()) {
+    const refusal = new Refusal(0, { message: "The login cannot be renewed. Retrying…" });
+    tell(refusal);
+    throw refusal;
+  }
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
     response = await fetch(`/api/v1/${path}`, {
       method,
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
-      headers: method === "GET" ? {} : { "Content-Type": "application/json", "X-Cordwood": "1" },
+      headers: method === "GET" ? headers : { ...headers, "Content-Type": "application/json", "X-Cordwood": "1" },
       body: method === "GET" ? undefined : JSON.stringify(body ?? {}),
       cache: "no-store",
     });

@@ -13,6 +13,7 @@ import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
+import { failure, hasToken, issuer, logIn, logOut } from "./login.js";
 import { caller, identify, may, needsLogin } from "./session.js";
 
 /** The pages by the first part of the address, without and with a name behind it. */
@@ -87,7 +88,11 @@ function searchKey(event) {
   view.querySelector("[type=search]").focus();
 }
 
-const logIn = (kind) => h("button", { class: kind, onclick: () => location.reload() }, "Log in");
+const passwordButton = (kind) =>
+  h("button", { class: kind, onclick: () => logOut(true) }, issuer ? "Use a password" : "Log in");
+
+const issuerButton = (kind) =>
+  h("button", { class: kind, onclick: () => logIn().then(showNotice) }, `Log in with ${issuer}`);
 
 /** The permissions that the page was built for; undefined before the first page. */
 let permissions;
@@ -96,8 +101,11 @@ let permissions;
 async function followCaller() {
   await identify();
   const name = document.getElementById("caller");
-  if (!needsLogin()) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
-  else if (!name.firstElementChild) name.replaceChildren(logIn("quiet"));
+  const offersLogin = issuer ? caller?.proof === "nothing" : needsLogin();
+  if (!offersLogin) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
+  else if (!name.firstElementChild) name.replaceChildren((issuer ? issuerButton : passwordButton)("quiet"));
+  document.getElementById("logout").hidden = !hasToken();
+  showNotice();
   if (permissions === undefined) {
     addEventListener("hashchange", () => show(false));
     begin();
@@ -108,11 +116,24 @@ async function followCaller() {
 }
 
 const notice = document.getElementById("connection");
-connection.addEventListener("change", ({ detail: refusal }) => {
-  notice.hidden = !refusal;
-  if (refusal?.status !== 401) return say(notice, refusal?.message ?? "");
-  notice.replaceChildren("Authentication required. ", logIn());
+let lastRefusal = null;
+
+/** Shows a refusal that concerns all requests, and the ways to log in if that helps. */
+function showNotice() {
+  const asksForLogin = lastRefusal ? lastRefusal.status === 401 : Boolean(failure || issuer && needsLogin());
+  notice.hidden = !lastRefusal && !asksForLogin;
+  if (!asksForLogin) return say(notice, lastRefusal?.message ?? "");
+  const reason = failure || hasToken() && lastRefusal?.message;
+  const text = reason ? `Login failed: ${reason}. ` : "Authentication required. ";
+  if (notice.firstChild?.textContent === text) return;
+  notice.replaceChildren(text, ...(issuer ? [issuerButton(), " "] : []), passwordButton());
+}
+
+connection.addEventListener("change", ({ detail }) => {
+  lastRefusal = detail;
+  showNotice();
 });
+document.getElementById("logout").addEventListener("click", () => logOut(false));
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault();
   view.focus();

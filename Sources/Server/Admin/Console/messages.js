@@ -5,9 +5,11 @@ import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
 import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
 import { download } from "./download.js";
+import { hasToken } from "./login.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
 import { details, RecordList } from "./records.js";
+import { readEvents } from "./tail.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
@@ -305,28 +307,25 @@ class Messages {
     });
   }
 
-  listen() {
+  async listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
-    const source = new EventSource(
-      `/api/v1/topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`,
-    );
+    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`;
+    const source = new AbortController(), start = performance.now();
     this.source = source;
-    source.addEventListener("message", (event) => this.receive(JSON.parse(event.data)));
-    source.addEventListener("open", () => this.trouble.replaceChildren());
-    source.addEventListener("error", (event) => this.fail(source, event));
     this.show();
-  }
-
-  /** The browser connects again by itself after most errors, and the server goes on where it was. */
-  fail(source, event) {
+    const failure = await readEvents(path, source.signal, {
+      open: () => this.trouble.replaceChildren(),
+      message: (message) => this.receive(message),
+    });
     if (source !== this.source) return;
-    if (event.data || !this.trouble.firstChild) {
-      const message = event.data
-        ? JSON.parse(event.data).error.message
-        : "the server is not responding. The list will resume at its current offsets.";
+    // A stream ends with its token, and continues with the next one.
+    if (failure && hasToken() && performance.now() - start > RETRY_MS) return void this.listen();
+    if (failure || !this.trouble.firstChild) {
+      const message = failure?.message ??
+        "the server is not responding. The list will resume at its current offsets.";
       this.trouble.replaceChildren(complaint({ title: "Not connected:", message }));
     }
-    if (source.readyState === EventSource.CLOSED) this.connect(source);
+    this.connect(source);
   }
 
   /** Connects again, unless the server refuses. */
@@ -385,7 +384,7 @@ class Messages {
 
   stop() {
     clearTimeout(this.retry);
-    this.source?.close();
+    this.source?.abort();
     this.source = null;
     this.isPaused = false;
     if (!this.signal.aborted) this.release();

@@ -85,6 +85,7 @@ function add(change) {
     "Add an access rule",
     [
       h("p.words", "* matches any principal or resource name. A resource name such as shop-* is a prefix."),
+      h("p.words", "The principal Group:NAME matches every token with that group."),
       h("div.pair", nodes, field("Effect", effect)),
     ],
     "Add rule",

@@ -175,10 +175,12 @@ export function addPartitions(topic, onAdded) {
 """#),
         ConsoleFile(
             path: "/console/api.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""9a331b2e96e44fc5""#,
+            etag: #""ac586cc139e6b79f""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Requests to the server that serves the console.
+
+import { awaitsRenewal, credentials } from "./login.js";
 
 const READ_WAIT_MS = 15_000, WRITE_WAIT_MS = 60_000;
 
@@ -216,13 +218,19 @@ export async function ask(path, { method = "GET", body, signal, isLogin = false 
     const message = 'A browser cannot send the names "." and "..".';
     throw new Refusal(400, { message, hint: "Use the command line for this name." });
   }
+  const headers = await credentials();
+  if (awaitsRenewal()) {
+    const refusal = new Refusal(0, { message: "The login cannot be renewed. Retrying…" });
+    tell(refusal);
+    throw refusal;
+  }
   const timeout = isLogin ? undefined : AbortSignal.timeout(method === "GET" ? READ_WAIT_MS : WRITE_WAIT_MS);
   let response, text;
   try {
     response = await fetch(`/api/v1/${path}`, {
       method,
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
-      headers: method === "GET" ? {} : { "Content-Type": "application/json", "X-Cordwood": "1" },
+      headers: method === "GET" ? headers : { ...headers, "Content-Type": "application/json", "X-Cordwood": "1" },
       body: method === "GET" ? undefined : JSON.stringify(body ?? {}),
       cache: "no-store",
     });
@@ -297,7 +305,7 @@ export function follow(part, seconds, signal, path, show) {
 """#),
         ConsoleFile(
             path: "/console/app.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""3ee0dfd44d8d5dc7""#,
+            etag: #""0a020f85a3f23a6e""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The frame of the console: finds the page for the address, and says if the server does not answer.
@@ -314,6 +322,7 @@ import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
 import { access } from "./access.js";
+import { failure, hasToken, issuer, logIn, logOut } from "./login.js";
 import { caller, identify, may, needsLogin } from "./session.js";
 
 /** The pages by the first part of the address, without and with a name behind it. */
@@ -388,7 +397,11 @@ function searchKey(event) {
   view.querySelector("[type=search]").focus();
 }
 
-const logIn = (kind) => h("button", { class: kind, onclick: () => location.reload() }, "Log in");
+const passwordButton = (kind) =>
+  h("button", { class: kind, onclick: () => logOut(true) }, issuer ? "Use a password" : "Log in");
+
+const issuerButton = (kind) =>
+  h("button", { class: kind, onclick: () => logIn().then(showNotice) }, `Log in with ${issuer}`);
 
 /** The permissions that the page was built for; undefined before the first page. */
 let permissions;
@@ -397,8 +410,11 @@ let permissions;
 async function followCaller() {
   await identify();
   const name = document.getElementById("caller");
-  if (!needsLogin()) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
-  else if (!name.firstElementChild) name.replaceChildren(logIn("quiet"));
+  const offersLogin = issuer ? caller?.proof === "nothing" : needsLogin();
+  if (!offersLogin) say(name, caller && caller.proof !== "nothing" ? caller.principal : "");
+  else if (!name.firstElementChild) name.replaceChildren((issuer ? issuerButton : passwordButton)("quiet"));
+  document.getElementById("logout").hidden = !hasToken();
+  showNotice();
   if (permissions === undefined) {
     addEventListener("hashchange", () => show(false));
     begin();
@@ -409,11 +425,24 @@ async function followCaller() {
 }
 
 const notice = document.getElementById("connection");
-connection.addEventListener("change", ({ detail: refusal }) => {
-  notice.hidden = !refusal;
-  if (refusal?.status !== 401) return say(notice, refusal?.message ?? "");
-  notice.replaceChildren("Authentication required. ", logIn());
+let lastRefusal = null;
+
+/** Shows a refusal that concerns all requests, and the ways to log in if that helps. */
+function showNotice() {
+  const asksForLogin = lastRefusal ? lastRefusal.status === 401 : Boolean(failure || issuer && needsLogin());
+  notice.hidden = !lastRefusal && !asksForLogin;
+  if (!asksForLogin) return say(notice, lastRefusal?.message ?? "");
+  const reason = failure || hasToken() && lastRefusal?.message;
+  const text = reason ? `Login failed: ${reason}. ` : "Authentication required. ";
+  if (notice.firstChild?.textContent === text) return;
+  notice.replaceChildren(text, ...(issuer ? [issuerButton(), " "] : []), passwordButton());
+}
+
+connection.addEventListener("change", ({ detail }) => {
+  lastRefusal = detail;
+  showNotice();
 });
+document.getElementById("logout").addEventListener("click", () => logOut(false));
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault();
   view.focus();
@@ -2389,7 +2418,7 @@ export function groups(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/", contentType: "text/html; charset=utf-8",
-            etag: #""f46bbdce5f17f80d""#,
+            etag: #""83a8af4620c82c6f""#,
             content: #"""
 <!doctype html>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
@@ -2403,6 +2432,7 @@ export function groups(view, { signal }) {
 <link rel="stylesheet" href="/console/console.css">
 <link rel="modulepreload" href="/console/dom.js">
 <link rel="modulepreload" href="/console/api.js">
+<link rel="modulepreload" href="/console/login.js">
 <link rel="modulepreload" href="/console/figures.js">
 <link rel="modulepreload" href="/console/charts.js">
 <script type="module" src="/console/app.js"></script>
@@ -2423,6 +2453,7 @@ Cordwood</a>
 <a href="#/access">Access</a>
 </nav>
 <p id="caller"></p>
+<button id="logout" class="quiet" hidden>Log out</button>
 </header>
 <p id="connection" role="status" hidden></p>
 <main id="view" tabindex="-1"><noscript>The console requires JavaScript. On the command line, use: cordwood cluster status</noscript></main>
@@ -2431,8 +2462,167 @@ Cordwood</a>
 
 """#),
         ConsoleFile(
+            path: "/console/login.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""a31ceb1a063ff26e""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// The login at an identity provider: authorization code with PKCE (RFC 7636). Tokens stay in this tab.
+
+/** @typedef {{token: string, refreshToken: string | null, renewal: number, end: number}} Grant */
+
+const WAIT_MS = 15_000, RETRY_MS = 3000;
+const REDIRECT_URI = `${location.origin}/`;
+
+/** @type {string | null | undefined} The name of the console's issuer; null without one, undefined if unknown. */
+export let issuer;
+/** The reason why the last login failed. */
+export let failure = "";
+/** @type {Promise<void> | null} */
+let pending = null;
+
+/** @param {string} name */
+const load = (name) => issuer ? JSON.parse(sessionStorage.getItem(`cordwood.${name}`) ?? "null") : null;
+
+/**
+ * @param {string} name
+ * @param {unknown} value
+ */
+const store = (name, value) => sessionStorage.setItem(`cordwood.${name}`, JSON.stringify(value));
+
+/** @param {Uint8Array} bytes */
+const base64url = (bytes) =>
+  btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+
+const random = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
+
+/** A refusal after which another attempt cannot succeed. */
+class FinalError extends Error {}
+
+/** @param {unknown} error */
+function fail(error) {
+  failure = error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Sends a request of the login.
+ * @param {string} path
+ * @param {object} [body]
+ */
+async function request(path, body) {
+  const limit = new AbortController();
+  setTimeout(() => limit.abort(), WAIT_MS);
+  const response = await fetch(path, {
+    method: body ? "POST" : "GET",
+    headers: { "Content-Type": "application/json", "X-Cordwood": "1", "X-Cordwood-Login": "token" },
+    body: JSON.stringify(body),
+    signal: limit.signal,
+  });
+  const answer = await response.json();
+  if (response.ok) return answer;
+  throw new (response.status < 500 ? FinalError : Error)(answer.error.message);
+}
+
+/** @param {object} body A code or a refresh token. */
+async function obtain(body) {
+  const { token, refresh_token: refreshToken, lifetime_ms: lifetime } = await request("/login/token", body);
+  const now = Date.now(), left = Math.max(lifetime, RETRY_MS);
+  store("grant", { token, refreshToken, renewal: now + left * 0.8, end: now + left });
+}
+
+/** Takes the issuer's response out of the address, and exchanges its code if this tab has asked for it. */
+async function finishLogin() {
+  const query = new URLSearchParams(location.search), attempt = load("attempt");
+  if (!query.has("code") && !query.has("error")) return;
+  store("attempt", null);
+  const isOwn = attempt?.state === query.get("state");
+  history.replaceState(null, "", `/${isOwn ? attempt.page : ""}`);
+  try {
+    if (!isOwn) throw new Error("the response does not belong to a login from this tab");
+    if (query.has("error")) throw new Error(query.get("error_description") ?? query.get("error") ?? "");
+    await obtain({ code: query.get("code"), verifier: attempt.verifier, redirect_uri: REDIRECT_URI });
+  } catch (error) {
+    fail(error);
+  }
+}
+
+/** Finds the issuer, and renews a token that expires soon. */
+async function prepare() {
+  if (issuer === undefined) {
+    // The request that follows reports a server that fails.
+    ({ issuer } = await request("/login").catch(() => ({})));
+    if (issuer) await finishLogin();
+  }
+  /** @type {Grant | null} */
+  const grant = load("grant");
+  if (!grant?.refreshToken || Date.now() < grant.renewal) return;
+  try {
+    await obtain({ refresh_token: grant.refreshToken });
+  } catch (error) {
+    const refreshToken = error instanceof FinalError ? null : grant.refreshToken;
+    store("grant", { ...grant, refreshToken, renewal: Date.now() + RETRY_MS });
+  }
+}
+
+/** @returns {Promise<Record<string, string>>} The headers that authenticate a request. */
+export async function credentials() {
+  // One at a time: an issuer takes a code or a refresh token only once.
+  pending ??= prepare().finally(() => {
+    pending = null;
+  });
+  if (!(Date.now() < load("grant")?.end)) await pending;
+  const grant = load("grant");
+  if (grant) return { Authorization: `Bearer ${grant.token}` };
+  return issuer && !load("password") ? { "X-Cordwood-Login": "token" } : {};
+}
+
+export const hasToken = () => Boolean(load("grant"));
+
+/** Whether the token has expired, and a later request may still renew it. */
+export const awaitsRenewal = () => Boolean(load("grant")?.refreshToken) && Date.now() >= load("grant").end;
+
+/** Sends the browser to the issuer; sets `failure` if it cannot. */
+export async function logIn() {
+  try {
+    const { url, ...client } = await request("/login/start", {});
+    if (!crypto.subtle) throw new Error("the console must be opened with https://");
+    const attempt = { state: random(), verifier: random(), page: location.hash };
+    const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier));
+    const target = new URL(url);
+    const fields = {
+      ...client,
+      response_type: "code",
+      redirect_uri: REDIRECT_URI,
+      state: attempt.state,
+      code_challenge: base64url(new Uint8Array(digest)),
+      code_challenge_method: "S256",
+    };
+    for (const [name, value] of Object.entries(fields)) target.searchParams.set(name, value);
+    store("attempt", attempt);
+    store("grant", null);
+    store("password", false);
+    location.assign(target);
+  } catch (error) {
+    fail(error);
+  }
+}
+
+/**
+ * Forgets the tokens, and loads the console again.
+ * @param {boolean} usesPassword Whether the browser is then to prompt for a password.
+ */
+export async function logOut(usesPassword) {
+  await pending;
+  if (issuer) {
+    store("grant", null);
+    store("password", usesPassword);
+  }
+  location.reload();
+}
+
+"""#),
+        ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""b0378f16a8c86700""#,
+            etag: #""56ac85c40a6e0dbb""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
@@ -2441,9 +2631,11 @@ import { ask, Refusal } from "./api.js";
 import { count, number } from "./format.js";
 import { complaint, h, keepInAddress, mark, part, say, select } from "./dom.js";
 import { download } from "./download.js";
+import { hasToken } from "./login.js";
 import { Reader } from "./reader.js";
 import { RecordFilter } from "./record-filter.js";
 import { details, RecordList } from "./records.js";
+import { readEvents } from "./tail.js";
 
 const PAGE = 100;
 /** The records that are kept, and their size as the server sent them. Older ones make room. */
@@ -2741,28 +2933,25 @@ class Messages {
     });
   }
 
-  listen() {
+  async listen() {
     const chosen = this.partition.value === "" ? "" : `partition=${this.partition.value}&`;
-    const source = new EventSource(
-      `/api/v1/topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`,
-    );
+    const path = `topics/${part(this.topic)}/tail?${chosen}decode=true&from=${part(this.reader.position)}`;
+    const source = new AbortController(), start = performance.now();
     this.source = source;
-    source.addEventListener("message", (event) => this.receive(JSON.parse(event.data)));
-    source.addEventListener("open", () => this.trouble.replaceChildren());
-    source.addEventListener("error", (event) => this.fail(source, event));
     this.show();
-  }
-
-  /** The browser connects again by itself after most errors, and the server goes on where it was. */
-  fail(source, event) {
+    const failure = await readEvents(path, source.signal, {
+      open: () => this.trouble.replaceChildren(),
+      message: (message) => this.receive(message),
+    });
     if (source !== this.source) return;
-    if (event.data || !this.trouble.firstChild) {
-      const message = event.data
-        ? JSON.parse(event.data).error.message
-        : "the server is not responding. The list will resume at its current offsets.";
+    // A stream ends with its token, and continues with the next one.
+    if (failure && hasToken() && performance.now() - start > RETRY_MS) return void this.listen();
+    if (failure || !this.trouble.firstChild) {
+      const message = failure?.message ??
+        "the server is not responding. The list will resume at its current offsets.";
       this.trouble.replaceChildren(complaint({ title: "Not connected:", message }));
     }
-    if (source.readyState === EventSource.CLOSED) this.connect(source);
+    this.connect(source);
   }
 
   /** Connects again, unless the server refuses. */
@@ -2821,7 +3010,7 @@ class Messages {
 
   stop() {
     clearTimeout(this.retry);
-    this.source?.close();
+    this.source?.abort();
     this.source = null;
     this.isPaused = false;
     if (!this.signal.aborted) this.release();
@@ -4443,7 +4632,7 @@ export function resetOffsets(group, topics, onReset) {
 """#),
         ConsoleFile(
             path: "/console/rules.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""fbafcf180caf9329""#,
+            etag: #""f8c83d43fda7db32""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Lists, adds, removes and tests access rules (ACLs).
@@ -4532,6 +4721,7 @@ function add(change) {
     "Add an access rule",
     [
       h("p.words", "* matches any principal or resource name. A resource name such as shop-* is a prefix."),
+      h("p.words", "The principal Group:NAME matches every token with that group."),
       h("div.pair", nodes, field("Effect", effect)),
     ],
     "Add rule",
@@ -5013,6 +5203,47 @@ export function settings(path, extract, signal) {
   content.body.append(table.node);
   follow(content, 15, signal, path, show);
   return content.node;
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/tail.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""648278da26f25856""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Server-sent events over fetch, since EventSource cannot send a token.
+
+import { credentials } from "./login.js";
+
+/**
+ * Reads the events of a path until the server ends them, or `signal`.
+ * @param {string} path
+ * @param {AbortSignal} signal
+ * @param {{open: () => void, message: (message: object) => void}} listener
+ * @returns {Promise<{code: string, message: string} | undefined>} The server's error, if it has sent one.
+ */
+export async function readEvents(path, signal, listener) {
+  try {
+    const response = await fetch(`/api/v1/${path}`, { headers: await credentials(), signal, cache: "no-store" });
+    if (!response.ok || !response.body) return (await response.json()).error;
+    listener.open();
+    const reader = response.body.getReader(), decoder = new TextDecoder();
+    let rest = "", failure;
+    for (let chunk = await reader.read(); !chunk.done && !signal.aborted; chunk = await reader.read()) {
+      const lines = decoder.decode(chunk.value, { stream: true }).split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? "";
+      for (const line of lines.filter((text) => text.startsWith("data: "))) {
+        const message = JSON.parse(line.slice("data: ".length));
+        if (message.error) failure = message.error;
+        else listener.message(message);
+      }
+    }
+    return failure;
+  } catch {
+    // The connection was lost or aborted.
+    return undefined;
+  }
 }
 
 """#),

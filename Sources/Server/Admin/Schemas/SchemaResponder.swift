@@ -36,7 +36,9 @@ struct SchemaResponder: HTTPResponder {
             }
             return try await identity.handle(request, context: context) { await measure($0, $1) }
         } catch {
-            return Self.response(for: error, to: context.caller)
+            var response = Self.response(for: error, to: context.caller)
+            request.adaptChallenge(of: &response)
+            return response
         }
     }
 

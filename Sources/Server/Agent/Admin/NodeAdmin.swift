@@ -63,7 +63,7 @@ struct NodeAdmin: Sendable {
     ) -> AdminParts {
         let (broker, tls) = (parts.broker, parts.tls)
         let guarded = GuardedBroker(broker)
-        return AdminParts(
+        var served = AdminParts(
             areMetricsPublic: parts.settings.areMetricsPublic, broker: guarded, services: calls,
             login: login,
             requiresAuthentication: {
@@ -75,6 +75,8 @@ struct NodeAdmin: Sendable {
                 if let end = tls?.certificateEnd { page.add(.certificateEnd, Double(end)) }
                 await broker.add(to: &page)
             })
+        served.consoleLogin = parts.settings.tokens.makeConsoleLogin()
+        return served
     }
 
     /// Takes no more requests.

@@ -2,6 +2,7 @@
 
 internal import BrokerRuntime
 internal import ClusterCore
+internal import Issuers
 internal import KafkaService
 internal import Logging
 
@@ -13,6 +14,16 @@ extension Node {
         return PasswordLogin(broker: GuardedBroker(broker)) {
             await passwords.isPassword($0, of: $1, in: broker)
         }
+    }
+
+    /// Has all ports accept the tokens of the configured issuers; `nil` if there are none.
+    static func trustIssuers(
+        of settings: Settings, at broker: Broker, logger: Logger
+    ) -> TrustedIssuers? {
+        guard !settings.tokens.issuers.isEmpty else { return nil }
+        let issuers = TrustedIssuers(settings.tokens.issuers, logger: logger)
+        GuardedBroker(broker).acceptTokens(of: issuers)
+        return issuers
     }
 
     /// Publishes which ports require authentication, and warns of those that are weaker.

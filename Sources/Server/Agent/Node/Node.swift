@@ -6,6 +6,7 @@ internal import Encryption
 public import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
+internal import Issuers
 internal import LogService
 public import Logging
 internal import NIOCore
@@ -65,6 +66,7 @@ public final class Node: Service, Sendable {
     private let tls: TLSContexts?
     /// `nil` where the cluster's access rules decide.
     private let casbin: CasbinFiles?
+    private let issuers: TrustedIssuers?
     private let graceSetting: Mutex<Duration>
     /// `shutdown.wait`.
     let stopWait: Duration
@@ -115,6 +117,7 @@ public final class Node: Service, Sendable {
             throw error
         }
         parts.output = output
+        parts.issuers = trustIssuers(of: settings, at: parts.broker, logger: logger)
         let node: Node
         do throws(Fault) {
             if !settings.casbin.policy.isEmpty {
@@ -167,6 +170,7 @@ public final class Node: Service, Sendable {
         drain.begin()
         if !wasAsked { cancelCalls() }
         await local.withLock { $0 }?.finish()
+        await issuers?.close()
         await kafka?.close()
         await admin?.finish(within: grace / 5)
         if !wasAsked { gossip?.beginLeaving(within: leavingTime) }
@@ -319,6 +323,7 @@ public final class Node: Service, Sendable {
         readiness = listeners.network.readiness
         tls = parts.tls
         casbin = parts.casbin
+        issuers = parts.issuers
         stopWait = parts.settings.shutdownWait
         graceSetting = Mutex(parts.settings.shutdownGrace)
         logger = parts.logger

@@ -18,6 +18,7 @@ struct NodeInputs: Sendable {
     let collectorHeaders: Result<CollectorHeaders, Fault>
     /// The lines of Casbin's policy that its model ignores.
     let ignoredPolicyLines: Result<[Int], Fault>
+    let issuerFiles: Result<Void, Fault>
 
     /// Blocks.
     init(_ settings: Settings, logger: Logger) {
@@ -28,6 +29,7 @@ struct NodeInputs: Sendable {
         }
         tls = Result { () throws(Fault) in try Self.tls(settings, logger) }
         collectorHeaders = Result { () throws(Fault) in try CollectorHeaders(settings.telemetry) }
+        issuerFiles = Result { () throws(Fault) in try settings.tokens.checkFiles() }
         ignoredPolicyLines = Result { () throws(Fault) in
             let casbin = settings.casbin
             guard !casbin.policy.isEmpty else { return [] }
@@ -39,7 +41,7 @@ struct NodeInputs: Sendable {
     var faults: [Fault] {
         let results = [
             addresses.map { _ in }, gossip.map { _ in }, keys.map { _ in }, tls.map { _ in },
-            collectorHeaders.map { _ in }, ignoredPolicyLines.map { _ in },
+            collectorHeaders.map { _ in }, ignoredPolicyLines.map { _ in }, issuerFiles,
         ]
         return results.reduce(into: []) { faults, result in
             if case .failure(let fault) = result, !faults.contains(fault) { faults.append(fault) }

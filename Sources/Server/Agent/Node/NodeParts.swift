@@ -5,6 +5,7 @@ internal import ClusterCore
 internal import Disk
 internal import Encryption
 internal import Faults
+internal import Issuers
 internal import LogService
 internal import Logging
 internal import PosixDisk
@@ -65,6 +66,8 @@ struct NodeParts: Sendable {
     var traces: NodeTraces
     /// `nil` where the cluster's access rules decide.
     var casbin: CasbinFiles?
+    /// `nil` where no tokens are accepted.
+    var issuers: TrustedIssuers?
     let gate = ClientGate()
     /// The members that gossip shows.
     var servers: ServerRegistry
@@ -115,6 +118,7 @@ struct NodeParts: Sendable {
 
     /// Closes everything after a failed start.
     func close() async {
+        await issuers?.close()
         await gossip?.cut()
         await broker.close()
         await cluster?.close()

@@ -5,13 +5,18 @@ internal import ClusterCore
 internal import Crypto
 internal import Encryption
 internal import Sasl
+internal import Tokens
 
 extension Settings {
     /// The values that the cluster's status compares between servers; equal settings give equal texts.
     var shared: [TopicOverride] {
-        var values = SettingsTable.definitions.filter(\.isShared).map { definition in
+        let issuers = tokens.issuers.map(\.name)
+        let definitions =
+            SettingsTable.definitions + issuers.flatMap(SettingsTable.issuerSection.definitions)
+        var values = definitions.filter(\.isShared).map { definition in
             TopicOverride(name: definition.key, value: sharedValue(of: definition))
         }
+        values.append(TopicOverride(name: "auth.issuers", value: issuers.joined(separator: ", ")))
         values.append(
             TopicOverride(
                 name: ServerSettingsReview.recordLimitName,

@@ -7,6 +7,7 @@ internal import GroupCore
 public import Logging
 public import Sasl
 public import Telemetry
+internal import Tokens
 internal import TransactionCore
 
 /// All settings of a node, with their defaults.
@@ -40,8 +41,9 @@ public struct Settings: Sendable, Equatable {
     public var tls = TLSSettings()
     /// The principals that are asked no access rules.
     public var administrators = Administrators.none
-    /// Whether every port for clients requires a certificate or a password.
+    /// Whether every port for clients requires a certificate, a password or a token.
     public var requiresAuthentication = false
+    package var tokens = TokenSettings()
     /// The files of Casbin whose rules decide on this server; empty for none.
     public var casbin = CasbinSettings()
     /// How the node finds the other servers.
@@ -285,6 +287,8 @@ extension Settings {
         var broker = BrokerSettings()
         broker.nodeID = nodeID
         broker.administrators = administrators
+        broker.tokenPrefixes = tokens.issuers.map(\.prefix)
+        broker.groupPrefixes = tokens.issuers.map(\.groupPrefix)
         broker.usesDistinguishedNames = tls.principal == .dn
         broker.topicDefaults = topicDefaults
         broker.partitionCountDefault = partitionCountDefault

@@ -2,6 +2,7 @@
 
 internal import ClusterCore
 internal import Faults
+internal import Tokens
 
 /// The effect of newly read settings on a running server.
 struct SettingsChange {
@@ -25,17 +26,26 @@ struct SettingsChange {
                 compare(definition, with: next, applies: stays && definition.isReloaded)
             }
         }
+        let issuers = Set((running.tokens.issuers + next.tokens.issuers).map(\.name)).sorted()
+        for definition in issuers.flatMap(SettingsTable.issuerSection.definitions) {
+            compare(definition, with: next, applies: false)
+        }
     }
 
     /// The reasons to refuse the change: valid settings may rely on a part that needs a restart.
     var faults: [Fault] {
+        let hint = "Restart the server to apply all changes together."
+        if settings.tokens.issuers.isEmpty, !settings.keysWithOAuthBearer.isEmpty {
+            let message = "the server runs without auth.issuers, which OAUTHBEARER requires"
+            return [Fault(.invalidValue, message, hint: hint)]
+        }
         guard settings.requiresAuthentication else { return [] }
         return settings.clientPorts.filter { !$0.requiresAuthentication }.map {
             Fault(
                 .invalidValue,
                 "the server runs with auth.required, and its \($0.name) port would accept "
                     + "unauthenticated clients",
-                hint: "Restart the server to apply all changes together.")
+                hint: hint)
         }
     }
 

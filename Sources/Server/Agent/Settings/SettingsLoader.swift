@@ -12,7 +12,7 @@ public struct SettingsLoader: Sendable {
     public static let commandVariables: Set<String> = [
         "CORDWOOD_CONFIG", "CORDWOOD_SERVER", "CORDWOOD_CLIENT_CA", "CORDWOOD_CLIENT_CERT",
         "CORDWOOD_CLIENT_KEY", "CORDWOOD_CLIENT_USER", "CORDWOOD_CLIENT_PASSWORD",
-        "CORDWOOD_CLIENT_PASSWORD_FILE",
+        "CORDWOOD_CLIENT_PASSWORD_FILE", "CORDWOOD_CLIENT_TOKEN", "CORDWOOD_CLIENT_TOKEN_FILE",
     ]
 
     /// Values by key from the command line, such as `listen.grpc.address`: `127.0.0.1:0`.
@@ -70,11 +70,13 @@ public struct SettingsLoader: Sendable {
 
     /// Returns a message for each value that is probably a mistake, but does not stop a start.
     ///
-    /// These are invalid or unsupported variables of OpenTelemetry, placeholders, and budgets that
-    /// exceed the memory limit.
+    /// These are invalid or unsupported variables of OpenTelemetry, placeholders, administrators
+    /// that cannot exist, and budgets that exceed the memory limit.
     public func warnings() -> [String] {
         let loaded = read().loaded
-        return loaded.settings.telemetry.variables.warnings
+        let settings = loaded.settings
+        return settings.telemetry.variables.warnings
+            + settings.tokens.warnings(for: settings.administrators)
             + (loaded.memoryWarning.map { [$0] } ?? [])
             + loaded.entries.filter { Self.hasPlaceholder($0.value) }.map {
                 "\($0.source): \($0.key) is '\($0.value)'. \(Self.placeholderNote)"
@@ -98,10 +100,11 @@ public struct SettingsLoader: Sendable {
                 faults.append(error)
             }
         }
-        let listeners = SettingsTable.listenerNames(
-            inKeys: (settingsFile?.keys.map(\.name) ?? []) + Array(flags.keys),
-            variables: Array(environment.keys))
-        let definitions = SettingsTable.definitions + listeners.flatMap(SettingsTable.namedKafka)
+        let keys = (settingsFile?.keys.map(\.name) ?? []) + Array(flags.keys)
+        let named = NamedSection.all.flatMap {
+            $0.definitions(inKeys: keys, variables: Array(environment.keys))
+        }
+        let definitions = SettingsTable.definitions + named
         faults += unknownKeys(in: settingsFile, among: definitions)
 
         let openTelemetry = openTelemetryVariables(over: settingsFile)
@@ -264,10 +267,8 @@ extension SettingsLoader {
     }
 
     static func unknown(_ name: String, _ place: String, among names: [String]) -> Fault {
-        if let listener = NamedListener.name(inKey: name), !SettingsTable.isListenerName(listener) {
-            return Fault(
-                .unknownKey, "\(place): unknown key \(name)",
-                hint: "A listener name must be \(SettingsTable.listenerNameRange).")
+        if let hint = NamedSection.all.compactMap({ $0.hint(for: name) }).first {
+            return Fault(.unknownKey, "\(place): unknown key \(name)", hint: hint)
         }
         let nearest = NearestName.find(name, among: names)
         return Fault(

@@ -7,7 +7,7 @@ public enum SettingsReference {
     /// All keys, in the order of the reference page.
     public static var keys: [String] { sections.flatMap(\.definitions).map(\.key) }
 
-    private static let sections = SettingsTable.sections + [SettingsTable.namedKafkaSection]
+    private static let sections = SettingsTable.sections + NamedSection.all.map(\.reference)
 
     /// A complete file with each key's meaning, range and default.
     public static func exampleYAML(defaults: Settings = Settings()) -> String {
@@ -36,12 +36,14 @@ public enum SettingsReference {
                 lines.append("\(margin)\(words[words.count - 1]): \(value)")
             }
         }
-        // Comments only: no such listener exists by default.
-        lines += ["", "# --- \(SettingsTable.namedKafkaSection.title) ---"]
-        for definition in SettingsTable.namedKafkaSection.definitions {
-            lines += [""] + wrap(definition.about, width: 88).map { "# \($0)" }
-            lines.append("# \(definition.variable): \(definition.range)")
-            lines.append("# \(definition.key): \(yaml(definition.read(defaults)))")
+        // Comments only: none of these exists by default.
+        for section in NamedSection.all.map(\.reference) {
+            lines += ["", "# --- \(section.title) ---"]
+            for definition in section.definitions {
+                lines += [""] + wrap(definition.about, width: 88).map { "# \($0)" }
+                lines.append("# \(definition.variable): \(definition.range)")
+                lines.append("# \(definition.key): \(yaml(definition.read(defaults)))")
+            }
         }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -61,7 +63,8 @@ public enum SettingsReference {
             "",
             "`cordwood config check` runs the startup checks without changing anything: keys, values, addresses,",
             "certificates, key files, Casbin files and the location of the data directory, but not the logs in",
-            "it. Run it on the server's machine, as the server's user. A port in use and a data directory",
+            "it. It also fetches the keys of each token issuer. Run it on the server's machine, as the",
+            "server's user. A port in use, an unreachable issuer and a data directory",
             "that this user cannot write are warnings. `cordwood cluster status` reports settings that",
             "conflict between servers; see [the cluster guide](../guides/cluster.md#settings-that-must-agree).",
             "",

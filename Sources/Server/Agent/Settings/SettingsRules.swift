@@ -300,7 +300,8 @@ enum SettingsRules {
 
     /// A fault for each rule that does not hold.
     static func broken(in loaded: LoadedSettings) -> [Fault] {
-        (rules + namedKafka(in: loaded)).filter { !$0.holds(loaded.settings) }.map { rule in
+        let all = rules + namedKafka(in: loaded) + issuers(in: loaded.settings)
+        return all.filter { !$0.holds(loaded.settings) }.map { rule in
             let values = rule.keys.compactMap { key in
                 loaded.entries.first { $0.key == key }
                     .map { "\($0.key) is \($0.value) (\($0.source))" }

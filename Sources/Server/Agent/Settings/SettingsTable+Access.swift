@@ -23,11 +23,28 @@ extension SettingsTable {
         .toggle(
             "auth.required", \.requiresAuthentication,
             about: """
-                Whether every client port requires a certificate or a password, regardless of the \
-                ACL mode. The Kafka port must then be disabled, or require SASL or client \
-                certificates. Health checks need no authentication, nor does /metrics with \
-                metrics.public.
+                Whether every client port requires a certificate, a password or a token, \
+                regardless of the ACL mode. The Kafka port must then be disabled, or require SASL \
+                or client certificates. Health checks need no authentication, nor does /metrics \
+                with metrics.public.
                 """),
+        .text(
+            "auth.console.issuer", \.tokens.consoleIssuer,
+            range: "a name of auth.issuers, or empty",
+            about: "Issuer at which users of the console log in.", isValid: { _ in true }),
+        .text(
+            "auth.console.client_id", \.tokens.consoleClientID, range: "a client id, or empty",
+            about: """
+                Id of the console at that issuer: a public client with PKCE, whose redirect URI is \
+                the console's address with a trailing slash.
+                """, isValid: { _ in true }),
+        SettingDefinition(
+            "auth.console.scope", \.tokens.consoleScope, range: "a list of scopes",
+            about: """
+                Scopes that the console requests. Some issuers choose the audience by a scope, or \
+                need offline_access to issue a refresh token.
+                """, takesList: true, render: { $0 },
+            parse: { $0.isEmpty ? nil : words(in: $0).joined(separator: " ") }),
         .path(
             "auth.casbin.model", \.casbin.model, isOptional: true,
             about: """

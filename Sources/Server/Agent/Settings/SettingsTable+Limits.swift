@@ -12,8 +12,8 @@ extension SettingsTable {
             about: """
                 SASL mechanisms with which Kafka clients must authenticate before any other \
                 request. If empty, SASL is disabled and any client that can connect is accepted. \
-                PLAIN sends the password in clear text, so it is offered only over TLS and to \
-                local clients. Changes apply to new connections.
+                PLAIN and OAUTHBEARER send the secret in clear text, so they are offered only \
+                over TLS and to local clients. Changes apply to new connections.
                 """,
             takesList: true, render: { text(of: $0) }, parse: { mechanisms(in: $0) }
         ).shared.reloaded,
@@ -22,7 +22,8 @@ extension SettingsTable {
             isEndless: false,
             about: """
                 Lifetime of a SASL session; 0 for no limit. Clients then reauthenticate on the \
-                same connection (KIP-368), or reconnect if they do not support that.
+                same connection (KIP-368), or reconnect if they do not support that. A session \
+                of OAUTHBEARER also ends with its token.
                 """
         ).reloaded,
         .toggle(
@@ -120,7 +121,7 @@ extension SettingsTable {
 
     /// Parses a list of SASL mechanisms.
     static func mechanisms(in text: String) -> [SaslMechanism]? {
-        let names = text.split { $0 == "," || $0.isWhitespace }
+        let names = words(in: text)
         let mechanisms = names.compactMap { SaslMechanism(rawValue: $0.uppercased()) }
         return mechanisms.count == names.count ? mechanisms : nil
     }

@@ -5,12 +5,9 @@ internal import Sasl
 
 /// The keys of named Kafka listeners, which exist for each name that a source of settings uses.
 extension SettingsTable {
-    /// The valid names; each has exactly one spelling as a part of a variable.
-    static let listenerNameRange = "a lowercase letter, then up to 31 characters of a-z 0-9 -"
-
-    /// The keys as the documentation shows them.
-    static let namedKafkaSection = Section(
-        title: "Named Kafka listeners", definitions: namedKafka("NAME"))
+    static let namedKafkaSection = NamedSection(
+        title: "Named Kafka listeners", subject: "A listener", prefix: NamedListener.keyPrefix,
+        definitions: namedKafka)
 
     /// The longest advertised address: a DNS name, a colon and a port.
     private static let advertisedBytesMax = 253 + 6
@@ -24,7 +21,7 @@ extension SettingsTable {
                 about: """
                     Listen address of an additional Kafka listener. Its clients receive each \
                     server's address for the listener of the same name. NAME is \
-                    \(listenerNameRange); environment variables use _ for -. A server can have at \
+                    \(NamedSection.nameRange); environment variables use _ for -. A server can have at \
                     most \(NamedListener.countMax), and a cluster requires feature level \
                     \(ClusterState.listenersLevel). Non-loopback addresses require TLS or \
                     insecure_allow_plaintext.
@@ -71,24 +68,5 @@ extension SettingsTable {
                 }
             ).shared.reloaded,
         ]
-    }
-
-    /// The valid names of listeners in some keys and variables, sorted.
-    static func listenerNames(inKeys keys: [String], variables: [String]) -> [String] {
-        var names = keys.compactMap(NamedListener.name(inKey:))
-        let head = "CORDWOOD_LISTEN_KAFKA_NAMED_"
-        let tails = namedKafka("").map { $0.variable.dropFirst(head.count) }
-        for variable in variables where variable.hasPrefix(head) {
-            let rest = variable.dropFirst(head.count)
-            guard let tail = tails.first(where: { rest.hasSuffix($0) }) else { continue }
-            names.append(rest.dropLast(tail.count).lowercased().replacing("_", with: "-"))
-        }
-        return Set(names).filter(isListenerName).sorted()
-    }
-
-    /// Whether a text is in ``listenerNameRange``.
-    static func isListenerName(_ text: String) -> Bool {
-        text.utf8.count <= 32 && text.first?.isLetter == true
-            && text.allSatisfy { $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }
     }
 }

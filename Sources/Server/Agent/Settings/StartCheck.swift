@@ -3,6 +3,7 @@
 internal import BrokerRuntime
 public import Faults
 internal import Glibc
+internal import Issuers
 internal import Logging
 internal import Membership
 internal import NIOCore
@@ -13,7 +14,7 @@ internal import Synchronization
 ///
 /// It can run beside the server: it takes no lock, opens no log, and accepts no connection.
 public struct StartCheck: Sendable {
-    /// The faults that would end a start.
+    /// The faults that would end a start, or keep all tokens of an issuer from working.
     public private(set) var faults: [Fault] = []
     /// The warnings of a start, and faults that depend on the user or the moment of the check.
     public private(set) var warnings: [String] = []
@@ -37,6 +38,15 @@ public struct StartCheck: Sendable {
                 try await NodeTraces.check(settings.telemetry, headers, logger: logger)
             } catch {
                 faults.append(error)
+            }
+        }
+        if case .success = inputs.issuerFiles {
+            let errors = await settings.tokens.checkEndpoints()
+            warnings += errors.filter(\.isTemporary).map(\.reason)
+            faults += errors.filter { !$0.isTemporary }.map {
+                Fault(
+                    .invalidValue, $0.reason,
+                    hint: "Check url, keys_url, ca and token_file of this issuer.")
             }
         }
         warnings += log.lines.withLock { $0 }

@@ -26,6 +26,8 @@ final class AccessDirectory: Sendable {
 
     /// Counts what clients use of their quotas.
     let usage: ClientUsage
+    /// Verifies tokens; `nil` without issuers.
+    let tokens = Mutex<(any TokenVerifier)?>(nil)
     private let settings: BrokerSettings
     private let logger: Logger
     /// Held while rules are compiled, which requests do not wait for.
@@ -50,6 +52,9 @@ final class AccessDirectory: Sendable {
     /// SHA-256 of the public key in the server's certificate; `nil` without TLS.
     var ownKey: [UInt8]? { sources.withLock { $0.keys }?.own() }
 
+    /// The prefixes of the users that tokens can name.
+    var tokenPrefixes: [String] { settings.tokenPrefixes }
+
     /// Whether a caller has proven its name, or need not.
     func knows(_ caller: Caller) -> Bool {
         caller.principal.proof != .nothing || rules.mode != .enforce
@@ -59,9 +64,12 @@ final class AccessDirectory: Sendable {
     ///
     /// - Parameter topics: The topics that warnings may name.
     func review(topics: [String] = []) -> RuleReview {
-        RuleReview(
+        var review = RuleReview(
             usesDistinguishedNames: settings.usesDistinguishedNames,
             administrators: settings.administrators, users: state.users.map(\.name), topics: topics)
+        review.tokenPrefixes = settings.tokenPrefixes
+        review.groupPrefixes = settings.groupPrefixes
+        return review
     }
 
     // MARK: Changes

@@ -67,6 +67,7 @@ final class Audit: Sendable {
     ) {
         var attempt = attempt
         attempt.principal.name = Self.cut(attempt.principal.name)
+        attempt.principal.groups = []
         attempt.resource.name = Self.cut(attempt.resource.name)
         let isAct =
             outcome != .refused && (attempt.operation.isAdministrative || scope.change != nil)

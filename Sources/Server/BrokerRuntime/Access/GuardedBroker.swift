@@ -50,6 +50,18 @@ public struct GuardedBroker: Sendable {
     /// The credential that the password of a user is checked against.
     func credential(of user: String) -> ScramCredential? { broker.credential(of: user, .sha256) }
 
+    /// The login by tokens for a protocol; `nil` if the server trusts no issuer.
+    package func tokenLogin(for service: TokenLogin.Service) -> TokenLogin? {
+        broker.access.tokens.withLock { $0 }.map {
+            TokenLogin(broker: self, verifier: $0, service: service)
+        }
+    }
+
+    /// Sets the verifier of tokens, before the server listens.
+    package func acceptTokens(of verifier: any TokenVerifier) {
+        broker.access.tokens.withLock { $0 = verifier }
+    }
+
     /// Records a failed login in the audit.
     ///
     /// - Parameters:

@@ -48,6 +48,9 @@ public struct RequestScope: Sendable {
     /// Whether the access rules decide.
     public var accessMode: AccessRules.Mode { broker.accessRules.mode }
 
+    /// Whether the other servers understand the groups of a caller.
+    package var forwardsGroups: Bool { broker.featureLevel >= ClusterState.groupRulesLevel }
+
     /// The name that a request means by a principal: `alice` for Kafka's spelling `User:alice`, unless
     /// a user has the longer name.
     public func principalName(_ text: String) -> String {

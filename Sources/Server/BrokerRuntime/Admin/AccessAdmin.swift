@@ -150,6 +150,10 @@ public struct AccessAdmin: Sendable {
     ) async throws(Fault) {
         try UserName.check(name)
         try AccessState.check(credentials)
+        let prefix = access.tokenPrefixes.first { !$0.isEmpty && name.utf8.starts(with: $0.utf8) }
+        if let prefix, access.state.user(name) == nil {
+            throw Fault(.invalidArgument, "names that begin with \(prefix) are reserved for tokens")
+        }
         var random = SystemRandomNumberGenerator()
         let secret = (0..<AccessState.secretSize).map { _ in
             UInt8.random(in: 0...255, using: &random)
@@ -176,7 +180,14 @@ public struct AccessAdmin: Sendable {
             throw Fault(
                 .invalidArgument, "a cluster can have at most \(AccessState.quotasMax) quotas")
         }
-        for quota in quotas where quota.limit > 0 { try quota.check() }
+        for quota in quotas where quota.limit > 0 {
+            try quota.check()
+            if let user = quota.subject.user, Principal.namesGroup(user),
+                !access.tokenPrefixes.isEmpty, access.state.user(user) == nil
+            {
+                throw Fault(.invalidArgument, "a quota applies to a user, not to a group")
+            }
+        }
         guard !quotas.isEmpty else { return }
         try await commit([.setQuotas(quotas)])
     }

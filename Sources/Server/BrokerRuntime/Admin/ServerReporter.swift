@@ -135,6 +135,7 @@ final class ServerReporter: Sendable {
         report.add(replicas.cleanings)
         report.copies = queries.peers.link.refusedCopies
         report.limits = limits.tables
+        report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []
         return report
     }
 

@@ -108,7 +108,7 @@ public struct PasswordLogin: Sendable {
 }
 
 extension Fault {
-    /// The error of a request without a certificate or a password, where one is required.
+    /// The error of a request without credentials, where they are required.
     public static var authenticationRequired: Fault {
         Fault(.notAuthenticated, "authentication required")
     }

@@ -56,6 +56,9 @@ public struct BrokerSettings: Sendable, Equatable {
     public var administrators: Administrators = .none
     /// Whether the principal of a certificate is its distinguished name.
     public var usesDistinguishedNames = false
+    /// The prefixes of the users that tokens can name, and those of their groups.
+    package var tokenPrefixes: [String] = []
+    package var groupPrefixes: [String] = []
     /// How clients may connect without TLS, for reports.
     public var plaintext: ServerReport.Plaintext = .refused
     /// The settings that must agree across a cluster, for reports.

@@ -97,6 +97,11 @@ struct EventBytesTests {
             "0140" + "00000002" + ruleBytes + "02" + "00012a" + "02" + "04" + "00" + "000163"
                 + "00012a"
         ),
+        (
+            .access(.addRules([groupRule])),
+            "0140" + "00000001" + "02" + "000747726f75703a67" + "03" + "02" + "03" + "000174"
+                + "00012a"
+        ),
         (.access(.removeRules([rule])), "0141" + "00000001" + ruleBytes),
         (.access(.setMode(.enforce)), "0142" + "02"),
         (
@@ -157,6 +162,11 @@ struct EventBytesTests {
         "0000000000000030", "0000000000000011",
     ].joined()
 
+    static let groupRule = {
+        var rule = AccessRule(.deny, "Group:g", .read, on: .topic, .prefixed("t"))
+        rule.isForGroup = true
+        return rule
+    }()
     static let rule = AccessRule(
         .allow, "bob", .read, on: .topic, .prefixed("o"), from: "10.0.0.0/8")
     static let ruleBytes =

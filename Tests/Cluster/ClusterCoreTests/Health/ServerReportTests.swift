@@ -30,9 +30,10 @@ struct ServerReportTests {
         00000000
         00000000 00000000
         00000000
+        00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [4, 8, 12, 16, 18, 20, 28, 33, 39, 40, 48]
+    private static let laterCounts = [4, 8, 12, 16, 20, 22, 24, 32, 37, 43, 44, 52]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -65,15 +66,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(32))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(33))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(37))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(39))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(43))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(40))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(44))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(48))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(52))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -83,18 +84,19 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(16).suffix(16)
+            report.encoded.dropLast(20).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(24))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(32))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(36))) == self.report)
     }
 
     @Test("has the server's limits, of which the status names those above 80 %")
     func limits() {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
-        #expect(report.encoded.suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
+        #expect(
+            report.encoded.dropLast(4).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
         #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
@@ -102,6 +104,14 @@ struct ServerReportTests {
             asker: 1, cluster: cluster, connected: [1], answers: [1: .init(report)]
         ).health.problems.filter { $0.name == "near-limit" }
         #expect(problems.map(\.message) == ["server 1 (a) uses 81 % of l81"])
+    }
+
+    @Test("has the issuers whose keys cannot be fetched")
+    func issuers() {
+        var report = ServerReport(time: 0)
+        report.issuerFailures = [IssuerFailure(issuer: "a", reason: "b", hasKeys: true)]
+        #expect(report.encoded.suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
+        #expect(ServerReport(report.encoded)?.issuerFailures == report.issuerFailures)
     }
 
     @Test("shortens texts that are longer than a report allows")

@@ -97,8 +97,8 @@ struct PeerBytesTests {
             01 0000000000000005 00 0000000000000006 0000000000000007 00 0000
             00000000 00000000 00000000 00000001 00000002 00 00000000 00000000 00000000 0000
             """
-        // Earlier releases ignore the shared settings, the refused copies, compaction and the limits.
-        let golden = GoldenPayload(earlier + "0000 00000000 00000000 00000000 00000000")
+        // Earlier releases ignore the shared settings, and all fields after them.
+        let golden = GoldenPayload(earlier + "0000 00000000 00000000 00000000 00000000 00000000")
         #expect(ReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
             #expect(ReportCall.Response(decoding: bytes)?.report == report)

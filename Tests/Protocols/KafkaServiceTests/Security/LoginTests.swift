@@ -105,7 +105,9 @@ struct LoginTests {
         try result.get()
     }
 
-    @Test("a client with the right password is served", arguments: SaslMechanism.allCases)
+    @Test(
+        "a client with the right password is served",
+        arguments: [SaslMechanism.plain, .scramSHA256, .scramSHA512])
     func success(mechanism: SaslMechanism) async throws {
         let users = MemoryCredentials(["bob": "builder"])
         try await withListener(
@@ -124,6 +126,7 @@ struct LoginTests {
                     case .plain: try await logIn(&session)
                     case .scramSHA256: try await logIn(&session, SHA256.self)
                     case .scramSHA512: try await logIn(&session, SHA512.self)
+                    case .oauthBearer: Issue.record("this mechanism has no password")
                     }
                     let metadata: MetadataResponse = try await session.ask(
                         .metadata, 9, MetadataRequest())
@@ -282,7 +285,7 @@ struct LoginTests {
         }
     }
 
-    @Test("no password is taken from another machine without TLS")
+    @Test("no password or token is taken from another machine without TLS")
     func plaintext() async throws {
         try await Self.run { handlers, _ in
             // An address for documentation (RFC 5737); no packet is sent.

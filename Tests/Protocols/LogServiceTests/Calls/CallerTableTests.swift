@@ -15,7 +15,9 @@ struct CallerTableTests {
 
     private func metadata(of number: UInt64, for passed: Caller? = nil) -> Metadata {
         var metadata: Metadata = [CallerTable.key: "\(number)"]
-        if let passed { metadata.addBinary(passed.passedOn, forKey: Caller.passedOnKey) }
+        if let passed {
+            metadata.addBinary(passed.passedOn(withGroups: true), forKey: Caller.passedOnKey)
+        }
         return metadata
     }
 
@@ -42,9 +44,21 @@ struct CallerTableTests {
         #expect(table.caller(of: metadata(of: peer), at: "x") === server)
     }
 
+    @Test("the groups of a caller have these bytes, and are left out for earlier releases")
+    func groups() {
+        var principal = Principal(name: "a", proof: .token)
+        principal.groups = ["b", "cd"]
+        let caller = Caller(principal: principal, host: "h")
+        #expect(
+            caller.passedOn(withGroups: true) == [131, 1, 104, 0, 2, 0, 1, 98, 0, 2, 99, 100, 97])
+        #expect(caller.passedOn(withGroups: false) == [3, 1, 104, 97])
+        let found = Caller(passedOnIn: metadata(of: 1, for: caller))?.principal
+        #expect(found == principal && found?.groups == ["b", "cd"])
+    }
+
     @Test(
         "damaged bytes name nobody",
-        arguments: [[], [1], [9, 0, 0x61], [1, 200, 0x61]] as [[UInt8]])
+        arguments: [[], [1], [9, 0, 0x61], [1, 200, 0x61], [131, 0, 0, 1]] as [[UInt8]])
     func refuses(bytes: [UInt8]) {
         var metadata = Metadata()
         metadata.addBinary(bytes, forKey: Caller.passedOnKey)

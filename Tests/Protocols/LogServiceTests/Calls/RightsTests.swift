@@ -78,6 +78,8 @@ struct RightsTests {
             .topic(.read, Log_V1_ConsumeRequest())
         case "log.v1.Log/ConsumeStream":
             .topic(.read, Log_V1_ConsumeRequest())
+        case "cordwood.v1.AccessService/DescribeCaller":
+            Row(request: Cordwood_V1_DescribeCallerRequest(), refusal: .unauthenticated)
         case "log.v1.Log/GetServers":
             Row(request: Log_V1_GetServersRequest(), refusal: .unauthenticated)
         case "cordwood.v1.LogService/Produce":

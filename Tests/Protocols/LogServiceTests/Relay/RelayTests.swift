@@ -41,7 +41,8 @@ struct RelayTests {
             let root = Caller(principal: Principal(name: "root", proof: .local), host: "::1")
             let metadata: Metadata = [
                 "mine": "kept", "mine-bin": .binary([1, 2]),
-                Caller.passedOnKey: .binary(root.passedOn), Caller.ticketKey: .binary([1]),
+                Caller.passedOnKey: .binary(root.passedOn(withGroups: true)),
+                Caller.ticketKey: .binary([1]),
                 "authorization": "Basic YTpi",
             ]
             try await fixture.log.produce(

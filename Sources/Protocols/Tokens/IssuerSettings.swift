@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// The settings `auth.issuers.NAME.*`: an issuer whose tokens a server accepts.
+package struct IssuerSettings: Sendable, Equatable {
+    package static let keyPrefix = "auth.issuers."
+    /// The group of a Kubernetes service account, before the name of its namespace.
+    static let namespaceGroup = "system:serviceaccounts:"
+
+    package let name: String
+    /// The `iss` of its tokens, and the base of its discovery document.
+    package var url = ""
+    package var audiences: [String] = []
+    package var userClaim = "sub"
+    /// Empty for none.
+    package var groupsClaim = ""
+    /// The text before the names of its users and groups.
+    package var prefix: String
+    /// The file with the CA certificates of its endpoints; empty for those of the system.
+    package var authorities = ""
+    /// Empty for the URL in the discovery document.
+    package var keysURL = ""
+    /// The file with a token for ``url`` and ``keysURL``; empty for none.
+    package var tokenFile = ""
+
+    /// The defaults.
+    package init(name: String) {
+        self.name = name
+        prefix = name + "/"
+    }
+
+    /// The beginning of all groups that its tokens can have.
+    package var groupPrefix: String { groupsClaim.isEmpty ? prefix + Self.namespaceGroup : prefix }
+
+    /// The full key of one of the settings, such as `url`.
+    package func key(_ setting: String) -> String { "\(Self.keyPrefix)\(name).\(setting)" }
+
+    /// Whether nobody on the network can read or change a request to a URL.
+    package static func isSecure(_ url: String) -> Bool {
+        guard url.utf8.allSatisfy({ 0x21...0x7e ~= $0 }), !url.contains(where: "#\\".contains),
+            let scheme = ["https://", "http://"].first(where: url.hasPrefix)
+        else { return false }
+        let authority = String(url.dropFirst(scheme.count).prefix { !"/?".contains($0) })
+        guard !authority.contains("@"),
+            let host = (HostPort(authority) ?? HostPort(authority + ":1"))?.host
+        else { return false }
+        let numbers = host.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
+        return scheme == "https://" || host == "localhost" || host == "::1"
+            || numbers.count == 4 && numbers[0] == 127 && !numbers.contains(nil)
+    }
+}

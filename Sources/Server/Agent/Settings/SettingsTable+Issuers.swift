@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AccessCore
+internal import Tokens
+
+/// The keys of the issuers whose tokens a server accepts.
+extension SettingsTable {
+    static let issuerSection = NamedSection(
+        title: "Token issuers", subject: "An issuer", prefix: IssuerSettings.keyPrefix,
+        definitions: { claims(of: $0).map(\.shared) + keySource(of: $0) })
+
+    private static let prefixSizeMax = 64
+
+    private static func claims(of name: String) -> [SettingDefinition] {
+        let defaults = IssuerSettings(name: name)
+        return [
+            .text(
+                defaults.key("url"), \.tokens[name].url, range: "a URL",
+                about: """
+                    URL of an OpenID Connect issuer, exactly as in the iss claim of its tokens, \
+                    including any trailing slash. Without keys_url it must be HTTPS or on \
+                    loopback. NAME is \(NamedSection.nameRange); environment variables use _ for -.
+                    """, isValid: { !$0.contains(where: \.isWhitespace) }),
+            SettingDefinition(
+                defaults.key("audiences"), \.tokens[name].audiences,
+                range: "a comma-separated list",
+                about: "Accepted audiences; required. The aud claim must contain one of them.",
+                takesList: true, render: { $0.joined(separator: ", ") }, parse: { words(in: $0) }),
+            .text(
+                defaults.key("user_claim"), \.tokens[name].userClaim, range: "a claim",
+                about: """
+                    Claim with the user's name. Choose one that users cannot change. Dots select a \
+                    nested claim, unless they are part of a claim's name.
+                    """, isValid: { !$0.isEmpty }),
+            .text(
+                defaults.key("groups_claim"), \.tokens[name].groupsClaim,
+                range: "a claim, or empty",
+                about: """
+                    Claim with the user's groups, such as groups or realm_access.roles: one string \
+                    or a list of up to \(Principal.groupsMax).
+                    """, isValid: { _ in true }),
+            SettingDefinition(
+                defaults.key("prefix"), \.tokens[name].prefix,
+                range: "1 to \(prefixSizeMax) bytes, or none",
+                about: """
+                    Prefix of the issuer's users and groups in access rules, quotas and \
+                    auth.admins. With none, a token gets the rules of the password user or \
+                    certificate of the same name.
+                    """, render: { $0.isEmpty ? "none" : $0 },
+                parse: { text in
+                    guard (1...prefixSizeMax).contains(text.utf8.count), !text.hasControlCharacters
+                    else { return nil }
+                    return text.lowercased() == "none" ? "" : text
+                }),
+        ]
+    }
+
+    private static func keySource(of name: String) -> [SettingDefinition] {
+        let defaults = IssuerSettings(name: name)
+        return [
+            .path(
+                defaults.key("ca"), \.tokens[name].authorities, isOptional: true,
+                about:
+                    "CA certificates for requests to the issuer. If empty, the system's are used."),
+            .text(
+                defaults.key("keys_url"), \.tokens[name].keysURL,
+                range: "an HTTPS or loopback URL, or empty",
+                about: """
+                    URL of the issuer's key set (JWKS). If empty, the issuer's discovery document \
+                    names it.
+                    """, isValid: { $0.isEmpty || IssuerSettings.isSecure($0) }),
+            .path(
+                defaults.key("token_file"), \.tokens[name].tokenFile, isOptional: true,
+                about: """
+                    File with a bearer token for requests to url and keys_url, as Kubernetes \
+                    requires. It is read for each request, and never sent to a discovered URL.
+                    """),
+        ]
+    }
+
+    /// The items of a list with commas or whitespace between them.
+    static func words(in text: String) -> [String] {
+        text.split { $0 == "," || $0.isWhitespace }.map(String.init)
+    }
+}
