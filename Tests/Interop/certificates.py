@@ -18,13 +18,13 @@ class Authority:
         request("-x509", *CURVE, "-days", "2", "-subj", f"/CN={name}",
                 "-keyout", self.key, "-out", self.certificate)
 
-    def issue(self, name, into=None, purposes="serverAuth,clientAuth"):
+    def issue(self, name, into=None, purposes="serverAuth,clientAuth", host="localhost"):
         """The files of a certificate for this machine, and of its key."""
         certificate = self.folder / f"{into or name}.pem"
         key = self.folder / f"{into or name}-key.pem"
         request("-x509", "-CA", self.certificate, "-CAkey", self.key, *CURVE, "-days", "1",
                 "-subj", f"/CN={name}", "-keyout", key, "-out", certificate,
-                "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1",
+                "-addext", f"subjectAltName=DNS:{host},IP:127.0.0.1",
                 "-addext", "basicConstraints=critical,CA:FALSE",
                 "-addext", f"extendedKeyUsage={purposes}")
         return certificate, key

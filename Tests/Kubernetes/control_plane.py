@@ -16,6 +16,7 @@ from load import SECONDS
 from server import eventually
 
 PORT = 6443
+HOST = "kubernetes.default.svc"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
 CONTROLLERS = "statefulset,endpointslice,disruption,garbagecollector,serviceaccount,pvc-protection"
 # The API server refuses every pod that violates the restricted profile.
@@ -51,15 +52,16 @@ class ControlPlane:
             "users": [{"name": "test", "user": {"token": self.token}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
 
-    def start(self):
-        certificate, key = self.authority.issue("api")
+    def start(self, *options):
+        certificate, key = self.authority.issue("api", host=HOST)
         self._launch("etcd", "--data-dir=etcd", "--unsafe-no-fsync")
         self._launch(
             "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1",
             f"--secure-port={PORT}", f"--advertise-address={NODE_ADDRESSES[0]}",
             f"--tls-cert-file={certificate}", f"--tls-private-key-file={key}",
             "--token-auth-file=tokens", "--admission-control-config-file=admission",
-            f"--service-cluster-ip-range={SERVICE_ADDRESSES}", "--service-account-issuer=test",
+            f"--service-cluster-ip-range={SERVICE_ADDRESSES}",
+            f"--service-account-issuer=https://{HOST}.cluster.local", *options,
             f"--service-account-key-file={certificate}",
             f"--service-account-signing-key-file={key}", "--enable-priority-and-fairness=false")
         eventually(self._is_up, SECONDS, "the start of the API server")

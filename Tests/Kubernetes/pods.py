@@ -196,6 +196,10 @@ def projected_files(sources, resources):
     kinds = {"secret": ("Secret", base64.b64decode), "configMap": ("ConfigMap", str.encode)}
     for source in sources:
         ((field, reference),) = source.items()
+        if field == "serviceAccountToken":
+            token = resources["TokenRequest", "default"]["status"]["token"]
+            yield reference["path"], token.encode()
+            continue
         kind, decode = kinds[field]
         for item in reference["items"]:
             yield item["path"], decode(resources[kind, reference["name"]]["data"][item["key"]])

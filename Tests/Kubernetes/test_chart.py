@@ -48,6 +48,7 @@ def test_the_default_images_have_the_version_of_the_server():
     ({"tls.existingSecret": "x"}, "needs gossip.existingSecret"),
     (TLS | {"tls.dnsNames": ["x"]}, "need tls.issuerRef.name"),
     (INSECURE | {"tls.trustBundle.configMap": "x"}, "no effect"),
+    (INSECURE | {"serviceAccountTokens.enabled": True}, "serviceAccountTokens requires TLS"),
     (TLS | {"replicas": 2}, "at least founders"),
     (TLS | {"replicas": 5, "drainedTo": 3}, "must equal replicas"),
     (TLS | {"fullnameOverride": "x" * 51}, "at most 50"),
@@ -104,6 +105,17 @@ def test_pods_outlive_their_endpoints_and_outside_services_get_the_traffic_polic
             if name.endswith("-external")] == ["Local"] * 4
     [container] = resources["StatefulSet", "cordwood"]["spec"]["template"]["spec"]["containers"]
     assert container["lifecycle"] == {"preStop": {"sleep": {"seconds": 5}}}
+
+
+def test_a_token_is_mounted_only_for_service_accounts():
+    enabled = TLS | OPTIONS | {"serviceAccountTokens.enabled": True}
+    assert "serviceAccountToken'" not in str(pod_template(TLS))
+    assert "serviceAccountToken'" in str(pod_template(enabled))
+    assert all("9093" in str(render(enabled)[kind, "cordwood"])
+               for kind in ("Service", "NetworkPolicy"))
+    outside = variables(enabled | LOAD_BALANCER | {"external.authentication": "token"})
+    assert outside.items() >= {"AUTH_REQUIRED": "true", "TLS_GRPC_CLIENT_AUTH": "optional",
+                               "LISTEN_KAFKA_NAMED_EXTERNAL_SASL_MECHANISMS": "OAUTHBEARER"}.items()
 
 
 def test_passwords_inside_do_not_open_the_outside_ports_to_them():

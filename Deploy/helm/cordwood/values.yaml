@@ -40,6 +40,15 @@ gossip:
 # Plaintext: anyone who reaches a pod can read, write and delete all records.
 insecure: false
 
+# Pods log in with tokens of their service accounts, for Kafka on port 9093. It requires TLS.
+# Every pod can get such a token, so enforce access rules first.
+serviceAccountTokens:
+  enabled: false
+  # The field `issuer` of: kubectl get --raw /.well-known/openid-configuration
+  issuer: https://kubernetes.default.svc.cluster.local
+  # The audience of the tokens that clients project.
+  audience: cordwood
+
 # Server settings, such as `log.level: debug`; see docs/reference/settings.md.
 # Values may contain $(POD_NAME), $(POD_INDEX), $(POD_IP) and $(HOST_IP).
 settings: {}
@@ -68,7 +77,7 @@ external:
   type: LoadBalancer
   # The Services' externalTrafficPolicy. With Local, servers see the addresses of clients.
   trafficPolicy: ""
-  # certificate, or password for SCRAM.
+  # certificate, password for SCRAM, or token for OAUTHBEARER.
   authentication: certificate
   # LoadBalancer: servers advertise POD.DOMAIN:9094.
   domain: ""

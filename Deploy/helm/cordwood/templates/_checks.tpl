@@ -23,6 +23,9 @@
 {{- if not (or .insecure .gossip.existingSecret) -}}
   {{- fail "TLS needs gossip.existingSecret. Create it with: openssl rand -base64 32 | kubectl create secret generic NAME --from-file=gossip.keys=/dev/stdin" -}}
 {{- end -}}
+{{- if and .insecure (.serviceAccountTokens).enabled -}}
+  {{- fail "serviceAccountTokens requires TLS: set tls.existingSecret or tls.issuerRef.name in place of insecure" -}}
+{{- end -}}
 {{- if and .insecure .tls.trustBundle.configMap -}}
   {{- fail "tls.trustBundle has no effect with insecure=true" -}}
 {{- end -}}

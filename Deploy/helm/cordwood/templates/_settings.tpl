@@ -33,6 +33,18 @@ tls.cert: /etc/cordwood/tls/tls.crt
 tls.key: /etc/cordwood/tls/tls.key
 tls.ca: /etc/cordwood/tls/ca.crt
 {{- end }}
+{{- if (.Values.serviceAccountTokens).enabled }}
+auth.issuers.kubernetes.url: {{ quote .Values.serviceAccountTokens.issuer }}
+auth.issuers.kubernetes.audiences: {{ quote .Values.serviceAccountTokens.audience }}
+listen.kafka.named.tokens.address: 0.0.0.0:9093
+listen.kafka.named.tokens.advertise: $(POD_NAME).{{ $headless }}:9093
+listen.kafka.named.tokens.tls.client_auth: none
+listen.kafka.named.tokens.sasl.mechanisms: OAUTHBEARER
+{{- if not .Values.external.enabled }}
+auth.required: true
+tls.grpc.client_auth: optional
+{{- end }}
+{{- end }}
 {{- if .Values.external.enabled }}
 {{- include "cordwood.externalSettings" .Values.external }}
 {{- end }}
@@ -48,9 +60,9 @@ listen.kafka.named.external.advertise: $(POD_NAME).{{ .domain }}:9094
 {{- else }}
 listen.kafka.named.external.advertise: $(HOST_IP):{{ div .nodePorts.firstPod 10 }}$(POD_INDEX)
 {{- end }}
-{{- if eq .authentication "password" }}
+{{- if ne .authentication "certificate" }}
 listen.kafka.named.external.tls.client_auth: none
-listen.kafka.named.external.sasl.mechanisms: [SCRAM-SHA-256, SCRAM-SHA-512]
+listen.kafka.named.external.sasl.mechanisms: {{ eq .authentication "token" | ternary "OAUTHBEARER" "[SCRAM-SHA-256, SCRAM-SHA-512]" }}
 tls.grpc.client_auth: optional
 {{- else }}
 listen.kafka.named.external.tls.client_auth: required
@@ -71,6 +83,11 @@ node.rack: $(POD_ZONE)
 listen.admin.advertise: $(POD_NAME).{{ include "cordwood.headlessHost" . }}
 {{- if .Values.schemaRegistry }}
 listen.schemas.advertise: {{ include "cordwood.name" . }}.{{ .Release.Namespace }}
+{{- end }}
+{{- if (.Values.serviceAccountTokens).enabled }}
+auth.issuers.kubernetes.keys_url: https://kubernetes.default.svc/openid/v1/jwks
+auth.issuers.kubernetes.ca: /etc/cordwood/kubernetes/ca.crt
+auth.issuers.kubernetes.token_file: /etc/cordwood/kubernetes/token
 {{- end }}
 metrics.public: {{ not .Values.insecure }}
 {{- end -}}

@@ -17,7 +17,8 @@ spec:
               {{- include "cordwood.selector" . | nindent 14 }}
     {{- /* An empty list gets no rule, since a rule without peers allows all. */}}
     {{- with .Values.networkPolicy.clients }}
-    - ports: [{port: 8400}, {port: 9092}{{ if $.Values.schemaRegistry }}, {port: 8081}{{ end }}]
+    - ports: [{port: 8400}, {port: 9092}{{ if $.Values.schemaRegistry }}, {port: 8081}{{ end }}
+      {{- if ($.Values.serviceAccountTokens).enabled }}, {port: 9093}{{ end }}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

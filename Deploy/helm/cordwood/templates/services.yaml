@@ -27,6 +27,9 @@ spec:
   ports:
     - {name: grpc, port: 8400, targetPort: grpc}
     - {name: kafka, port: 9092, targetPort: kafka}
+    {{- if (.Values.serviceAccountTokens).enabled }}
+    - {name: tokens, port: 9093, targetPort: tokens}
+    {{- end }}
     {{- if .Values.schemaRegistry }}
     - {name: schemas, port: 8081, targetPort: schemas}
     {{- end }}

@@ -94,6 +94,9 @@ spec:
             - {name: peers, containerPort: 8402}
             - {name: admin, containerPort: 8480}
             - {name: kafka, containerPort: 9092}
+            {{- if (.Values.serviceAccountTokens).enabled }}
+            - {name: tokens, containerPort: 9093}
+            {{- end }}
             {{- if .Values.schemaRegistry }}
             - {name: schemas, containerPort: 8081}
             {{- end }}
@@ -136,6 +139,9 @@ spec:
             {{- if .Values.gossip.existingSecret }}
             - {name: gossip, mountPath: /etc/cordwood/gossip, readOnly: true}
             {{- end }}
+            {{- if (.Values.serviceAccountTokens).enabled }}
+            - {name: kubernetes, mountPath: /etc/cordwood/kubernetes, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -169,6 +175,17 @@ spec:
                   name: {{ .Values.gossip.existingSecret | quote }}
                   items:
                     - {key: {{ .Values.gossip.key | quote }}, path: gossip.keys}
+        {{- end }}
+        {{- if (.Values.serviceAccountTokens).enabled }}
+        - name: kubernetes
+          projected:
+            defaultMode: 0440
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap:
+                  name: kube-root-ca.crt
+                  items:
+                    - {key: ca.crt, path: ca.crt}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
