@@ -62,6 +62,8 @@ let package = Package(
         module("Gossip/SerfWire", ["Bytes", "CZlib"]),
         module("Base/Expressions", ["Bytes"]),
         module("Schemas/Schemas", ["Expressions", "Records", "Bytes"]),
+        module("Protocols/Tokens", ["AccessCore", "Bytes"]),
+        fuzzer("BearerTokens", ["Tokens", "AccessCore", "Bytes"]),
         fuzzer("SchemaTexts", ["Schemas", "Records", "Bytes"]),
         fuzzer("KafkaMessages", ["KafkaProtocol"]),
         fuzzer("RecordBatches", ["CommitLog", "Records", "Bytes"]),

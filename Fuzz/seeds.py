@@ -144,10 +144,17 @@ def schema_texts():
             yield bytes([kind]) + path.read_bytes() + b"\0" + data
 
 
+def bearer_tokens():
+    """A message of OAUTHBEARER, and claims."""
+    yield b"n,a=a=2C,\1auth=Bearer eyJhbGciOiJSUzI1NiJ9.e30.c2ln\1\1"
+    yield (b'{"sub":"a","aud":["log"],"exp":1e9,"nbf":0,"a.b":{"c":["g"]},'
+           b'"kubernetes.io":{"namespace":"n"}}')
+
+
 TARGETS = {"KafkaMessages": kafka_messages, "RecordBatches": record_batches,
            "Codecs": codecs, "StoredForms": stored_forms,
            "StoredNumbers": stored_numbers, "SerfMessages": serf_messages,
-           "PeerFrames": peer_frames, "SchemaTexts": schema_texts}
+           "PeerFrames": peer_frames, "SchemaTexts": schema_texts, "BearerTokens": bearer_tokens}
 
 
 def main(folder):

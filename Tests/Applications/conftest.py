@@ -33,9 +33,14 @@ def directory(tmp_path: pathlib.Path) -> Iterator[pathlib.Path]:
 
 
 @pytest.fixture
-def cluster(directory: pathlib.Path) -> Iterator[Cluster]:
+def binary() -> pathlib.Path:
     binary = pathlib.Path(os.environ.get("CORDWOOD_BIN", ROOT / ".build/debug/cordwood")).resolve()
     assert binary.exists(), f"{binary} is missing: swift build --product cordwood"
+    return binary
+
+
+@pytest.fixture
+def cluster(binary: pathlib.Path, directory: pathlib.Path) -> Iterator[Cluster]:
     cluster = Cluster(binary, directory)
     for server in cluster.servers.values():
         server.settings["compaction.interval"] = "100ms"
