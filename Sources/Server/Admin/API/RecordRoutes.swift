@@ -64,12 +64,16 @@ struct RecordRoutes: Sendable {
         let found = Mutex(Cordwood_V1_ConsumeResponse())
         let held = Mutex<[Reservation]>([])
         defer { held.withLock { $0 = [] } }
+        // One page needs no timer that ends its stream with the token or the certificate.
+        let reader = Caller(
+            principal: context.caller.principal, host: context.caller.host,
+            credential: context.caller.credential)
         try await services.read(
             Route.consume,
             Cordwood_V1_ConsumeRequest.with {
                 ($0.positions, $0.isolation) = ([position], isolation)
             },
-            for: context.caller
+            for: reader
         ) { (message: Cordwood_V1_ConsumeResponse) in
             held.withLock { $0 += Event(message, in: memory).reservations }
             return found.withLock { found in
