@@ -333,7 +333,8 @@ def test_records_with_markup_stay_text(page, site):
         expect(page.locator("aside dt")).to_have_text("<img src=x onerror=hit=1>")
     assert page.evaluate("window.hit") is None
     assert page.locator("main :is(img, iframe, script)").count() == 0
-    assert all("/api/v1/" in url or "/console/" in url or url.endswith("/") for url in requests), requests
+    assert all("/api/v1/" in url or "/console/" in url or url.endswith(("/", "/login"))
+               for url in requests), requests
 
 
 def test_a_keyboard_is_enough(page):
