@@ -66,6 +66,7 @@ package struct OAuthClient: Sendable {
         let lifetime = min(max(offer["expires_in"]?.asInteger ?? 600, 1), 3600)
         let deadline = ContinuousClock.now + .seconds(lifetime)
         while .now < deadline {
+            // The flow has no callback; the issuer sets the polling interval.
             try await Task.sleep(for: .seconds(interval))
             do throws(IssuerError) {
                 return try await grant(
