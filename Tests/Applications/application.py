@@ -2,6 +2,7 @@
 """An application's process, and the tests' view of its topics."""
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -43,6 +44,8 @@ class Application:
             self.log_start = log.tell()
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self.command], cwd=self.state,
+                # Without bytecode files, each start compiles the application's libraries again.
+                env=os.environ | {"PYTHONDONTWRITEBYTECODE": ""},
                 stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
 
     def destroy(self) -> None:

@@ -3,6 +3,7 @@
 
 import datetime
 import itertools
+import os
 import pathlib
 import socket
 import ssl
@@ -19,7 +20,9 @@ numbers = itertools.count(1)
 
 
 def openssl(*arguments):
-    result = subprocess.run(["openssl", *map(str, arguments)], capture_output=True, text=True)
+    # Parsing the system's authorities takes longer than making a certificate.
+    result = subprocess.run(["openssl", *map(str, arguments)], capture_output=True, text=True,
+                            env=os.environ | {"SSL_CERT_FILE": os.devnull})
     assert result.returncode == 0, result.stderr
     return result.stdout
 

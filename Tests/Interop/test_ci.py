@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import slow_tests
 from clients import ROOT
 
 # Records its call, and fails if the call matches the pattern in FAIL.
@@ -56,8 +57,8 @@ def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
     status, lines, calls = ci("run")
     assert status == 0
     assert lines[-1] == f"{100 + len(stages(lines)) - 1} passed, 0 failed"
-    assert {"SEED=1 test", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1", "SEED=1 hunt 125",
-            "SEED=1 lint", "SEED=1 check-promises",
+    assert {"SEED=1 test gate", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1",
+            "SEED=1 hunt 30", "SEED=1 lint", "SEED=1 check-promises",
             "SEED=6874610682 simulate gossip --seed 6874610682"} <= set(calls)
     assert not [call for call in calls
                 if re.search(r" (fuzz|check-model|planted-bugs build)\b", call)]
@@ -65,18 +66,18 @@ def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
 
 
 @pytest.mark.parametrize("command, stage, next_command", [
-    ("^lint", "lint", " build"), ("^build", "build", "generate-docs"),
+    ("^lint", "lint", "generate-docs"), ("^build", "build", "generate-docs"),
     ("^generate-docs", "generated-docs", "hunt"),
-    ("^planted-bugs check", "planted-bugs-patch", " build")])
+    ("^planted-bugs check", "planted-bugs-patch", "generate-docs")])
 def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_command):
     status, lines, calls = ci("run", FAIL=command)
     assert (status, stages(lines, "FAIL")) == (1, [stage])
     assert lines[-1].endswith(" passed, 1 failed")
-    assert not [call for call in calls if next_command in call or call == "SEED=1 test"]
+    assert not [call for call in calls if next_command in call or call == "SEED=1 test gate"]
 
 
 @pytest.mark.parametrize("command, stage, count", [
-    ("^test", "tests", 3), ("^hunt 500 gossip", "gossip", 1), ("6874610682", "failed-seeds", 1),
+    ("^test", "tests", 3), ("^hunt 200 gossip", "gossip", 1), ("6874610682", "failed-seeds", 1),
     ("^simulate cluster --seed 7", "determinism", 1)])
 def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, command, stage, count):
     status, lines, _ = ci("run", FAIL=command)
@@ -111,6 +112,41 @@ def test_the_quick_gate_simulates_only_histories(ci):
 def test_invalid_arguments_are_rejected_before_anything_runs(ci, command, variables):
     status, _, calls = ci(command, **variables)
     assert (status, calls) == (64, [])
+
+
+def test_a_failed_source_check_ends_the_build(ci, tmp_path):
+    (tmp_path / "scripts/build").write_text("#!/bin/bash\nflock lock -c 'touch began; sleep 1000'")
+    (tmp_path / "scripts/lint").write_text(
+        "#!/bin/bash\nuntil [ -e began ]; do sleep 0.01; done; exit 1")
+    status, lines, _ = ci("run lint build")
+    assert (status, lines[-1]) == (1, "1 passed, 1 failed")
+    assert "not run: build" in lines
+    subprocess.run(["flock", "--timeout", "60", tmp_path / "lock", "true"], check=True)
+
+
+def test_a_failure_of_the_packages_in_the_background_fails_the_gate(ci):
+    status, lines, _ = ci("run packages", FAIL="^swiftc")
+    assert (status, stages(lines, "FAIL")) == (1, ["packages"])
+
+
+def test_the_soak_runs_the_slow_tests(ci):
+    status, _, calls = ci("soak all-tests release-packages", SEED="7")
+    assert status == 0 and "SEED=7 test" in calls
+    assert "Tests/Packages" in calls[-1] and "slow_tests" not in calls[-1]
+
+
+def test_each_slow_test_exists():
+    files = list((ROOT / "Tests").rglob("*"))
+    for place, test, *_ in slow_tests.entries():
+        name = place if place.endswith(".py") else f"{place.partition('.')[2]}.swift"
+        assert any(f" {test}(" in file.read_text() for file in files if file.name == name), test
+
+
+@pytest.mark.parametrize("kept, slow", [
+    ([], {"t[a-1]", "t[a-2]", "t[ba-1]"}), (["a-1"], {"t[a-2]", "t[ba-1]"}),
+    (["a-*"], {"t[ba-1]"}), (["a-1", "renamed"], set())])
+def test_the_named_cases_of_a_slow_test_stay_in_the_gate(kept, slow):
+    assert slow_tests.slow_cases(["t[a-1]", "t[a-2]", "t[ba-1]"], kept) == slow
 
 
 def test_the_soak_draws_a_seed_for_each_run(ci):
@@ -171,10 +207,10 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     first = commit("first")
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     commit("the passes")
-    assert status() == (1, ["repairs", "model"], f"2 of 26 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 27 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 26 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 27 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
 
