@@ -238,6 +238,13 @@ let package = Package(
                 "Expressions", "Bytes", deque,
             ],
             settings: pure),
+        module(
+            "Cluster/ShareCore",
+            [
+                "ControlCore", "GroupCore", "ClusterCore", "CommitLog", "Records", "Faults",
+                "Bytes", deque,
+            ],
+            settings: pure),
 
         // The broker's threads, and the program around them.
         module("Server/Telemetry", ["Faults", "Bytes", logging]),
@@ -273,7 +280,7 @@ let package = Package(
             "Server/BrokerRuntime",
             [
                 "TransactionCore", "Participation",
-                "Callers", "Members", "Coordination", "Registry", "Schemas", "Tokens",
+                "ShareCore", "Callers", "Members", "Coordination", "Registry", "Schemas", "Tokens",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,
@@ -310,7 +317,7 @@ let package = Package(
         module(
             "Protocols/KafkaService",
             [
-                "TransactionCore", "Participation", "Tokens",
+                "TransactionCore", "Participation", "Tokens", "ShareCore",
                 "KafkaProtocol", "Sasl", "BrokerRuntime", "Traces", "Meters", "GroupCore",
                 "ClusterCore", "AccessCore", "CommitLog", "Encryption", "Sockets", "Records",
                 "Repeats", "Faults", "Bytes", nioCore, nioPosix, nioTLS, deque, logging,
@@ -375,7 +382,8 @@ let package = Package(
             "Simulation/ServerSimulation",
             [
                 "TransactionCore", "Participation",
-                "SimulationCore", "ControlCore", "Coordination", "HostCore", "GroupCore",
+                "SimulationCore", "ShareCore", "ControlCore", "Coordination", "HostCore",
+                "GroupCore",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",
                 "Records", "Faults", "Bytes", deque,
             ]),
@@ -460,6 +468,7 @@ let package = Package(
         tests("Cluster/GroupCoreTests"),
         tests("Cluster/TransactionCoreTests", ["TestSupport"]),
         tests("Cluster/CoordinationTests"),
+        tests("Cluster/ShareCoreTests", ["TestSupport", "SimulatedDisk", "Disk"]),
         tests("Server/TelemetryTests"),
         tests("Server/MetersTests"),
         tests("Server/AdminTests"),

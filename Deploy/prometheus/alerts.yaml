@@ -243,6 +243,34 @@ groups:
             members, the consumers have stopped; otherwise they are too slow or stuck on a record. If the group is no
             longer needed: `cordwood group delete {{ $labels.group }}`.
 
+      # Progress does not silence it, because the dead letters of a single partition can be blocked.
+      - alert: CordwoodDeadLettersBlocked
+        expr: max without (instance) (cordwood_share_pending_dead_letters) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Share group {{ $labels.group }} has {{ $value }} dead letters that are not written
+          description: >-
+            Their records stay in flight, and a partition delivers no new records at its limit.
+            `cordwood cluster status` gives the reason: the dead-letter topic is missing, unwritable, or lacks
+            errors.deadletterqueue.group.enable=true. If it gives none, records fail without pause. To discard the
+            records: `cordwood group config {{ $labels.group }} --reset errors.deadletterqueue.topic.name`.
+
+      # A single poison record does not fire it.
+      - alert: CordwoodShareRecordsFail
+        expr: sum without (instance, reason) (increase(cordwood_share_failed_records_total[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Share group {{ $labels.group }} keeps giving up records
+          description: >-
+            Its members reject records, or records reach share.delivery.count.limit. They are not delivered again.
+            `cordwood group describe {{ $labels.group }}` shows both counts per partition. Check the members' logs and
+            the dead letters. For slow work, raise share.record.lock.duration.ms; to outlast outages downstream, set
+            share.retry.backoff.ms.
+
       # By default no transaction may be open for more than 15 minutes: kafka.transactions.timeout_max.
       - alert: CordwoodTransactionStuck
         expr: cordwood_transaction_oldest_age_seconds > 20 * 60

@@ -442,6 +442,54 @@ tests:
           - labels: ALERTS{alertname="CordwoodNearLimit", alertstate="firing", severity="warning", job="cordwood", instance="one", limit="memory.groups"}
             value: 1
 
+  - name: dead letters stay pending, also across a change of the coordinator
+    interval: 1m
+    input_series:
+      - series: cordwood_share_pending_dead_letters{job="cordwood", instance="one", group="blocked"}
+        values: 0 3x4 stale
+      - series: cordwood_share_pending_dead_letters{job="cordwood", instance="two", group="blocked"}
+        values: _x6 3x8 0x5
+      - series: cordwood_share_pending_dead_letters{job="cordwood", instance="one", group="busy"}
+        values: 2x7 0 2x7 0x5
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodDeadLettersBlocked", alertstate="firing", severity="warning", job="cordwood", group="blocked"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+
+  - name: a share group gives up records for fifteen minutes
+    interval: 1m
+    input_series:
+      - series: cordwood_share_failed_records_total{job="cordwood", instance="one", group="failing", reason="rejected"}
+        values: 0+1x10 10x20
+      - series: cordwood_share_failed_records_total{job="cordwood", instance="one", group="failing", reason="exhausted"}
+        values: 0x9 0+1x10 10x10
+      - series: cordwood_share_failed_records_total{job="cordwood", instance="one", group="poisoned", reason="exhausted"}
+        values: 0 1x30
+      - series: cordwood_share_failed_records_total{job="cordwood", instance="one", group="moved", reason="rejected"}
+        values: 500x4 stale
+      - series: cordwood_share_failed_records_total{job="cordwood", instance="two", group="moved", reason="rejected"}
+        values: _x5 500x25
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodShareRecordsFail", alertstate="firing", severity="warning", job="cordwood", group="failing"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 26m
+        exp_samples: []
+
   - name: a transaction has not ended after twenty minutes
     interval: 1m
     input_series:

@@ -94,6 +94,8 @@ public struct TopicSettings: Sendable, Equatable {
     package var keySchemas = SchemaValidation()
     /// The same for values.
     package var valueSchemas = SchemaValidation()
+    /// `errors.deadletterqueue.group.enable`.
+    package var takesDeadLetters = false
     /// `compression.type`.
     public var compression: Compression = .producer
 

@@ -159,6 +159,7 @@ package struct JointCore: CoordinatorCore {
             case .observe(let observation): effects.append(.observe(.group(observation)))
             }
         }
+        for task in groups.takeTasks() { effects.append(.task(task)) }
         for effect in groups.takeParticipantEffects() {
             switch effect {
             case .call(let call): effects.append(.task(.call([call])))

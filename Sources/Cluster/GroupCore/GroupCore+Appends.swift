@@ -13,6 +13,7 @@ extension GroupCore {
                 if !isDurable { turn.observe(.appendFailed(group: id)) }
                 if isDurable {
                     group.apply(append.records, without: turn.topicsUnderDeletion)
+                    group.scheduleReminders(for: append.records, &turn)
                 }
                 group.end(append.purpose, isDurable: isDurable, &turn)
             }
@@ -48,6 +49,9 @@ extension GroupCore {
                 turn.answer(
                     request, .deleteGroups(DeleteGroups.Answer(errors: deletion.errors)))
             }
+        case .shareState(let request, _, let loaded):
+            turn.answer(
+                request, .shareState(.init(error: outcome(nil), state: isDurable ? loaded : nil)))
         case .transactionEnd(let end): finish(end, isDurable: isDurable)
         case .assignments, .replacement, .emptiness, .membership, .removal, .expiry, .topicDeletion:
             break
@@ -72,6 +76,7 @@ extension Group {
             case .offset(_, let partition, let committed):
                 if let committed, topics.contains(committed.topicID) { continue }
                 offsets.set(partition, committed)
+            case .shareState(_, let partition, let state): shares.set(partition, state)
             case .pending(_, let partition, let producerID, let offset):
                 pendingOffsets.set(PendingKey(partition: partition, producerID: producerID), offset)
             }
@@ -95,7 +100,7 @@ extension Group {
             endDeletion(isDurable: isDurable, &turn)
         case .expiry(_, let count):
             if isDurable { turn.observe(.offsetsExpired(group: id, count: count)) }
-        case .emptiness, .commit, .offsetDelete, .topicDeletion, .transactionEnd: break
+        case .emptiness, .commit, .offsetDelete, .topicDeletion, .transactionEnd, .shareState: break
         }
     }
 }
@@ -105,7 +110,8 @@ extension GroupRecord {
     package var groupID: String {
         switch self {
         case .group(let id, _), .consumerGroup(let id, _), .consumerMember(let id, _, _): id
-        case .offset(let group, _, _), .pending(let group, _, _, _): group
+        case .offset(let group, _, _), .pending(let group, _, _, _), .shareState(let group, _, _):
+            group
         }
     }
 }

@@ -63,6 +63,7 @@ extension Group {
         precondition(
             offsets.count == offsetCount, "\(id): \(offsets.count) of \(offsetCount) offsets")
         precondition(!isDead || membership.isVacant, "\(id): members in a dead group")
+        precondition(shares.isEmpty == (shares.footprint == 0), "\(id): \(shares.footprint) bytes")
         membership.classic?.checkInvariants()
         membership.consumer?.members.checkInvariants()
     }

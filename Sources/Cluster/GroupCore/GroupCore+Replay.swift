@@ -76,7 +76,9 @@ extension GroupCore {
     // MARK: Queries
 
     /// A group with its members and offsets; `nil` if it does not exist.
-    public func overview(of groupID: String) -> GroupOverview? { groups[groupID]?.overview }
+    public func overview(of groupID: String) -> GroupOverview? {
+        groups[groupID]?.overview(turn.topics)
+    }
 
     /// The ids of all topics with committed offsets, ascending, without 0.
     ///
@@ -86,6 +88,7 @@ extension GroupCore {
         for id in groups.ids {
             groups[id]?.offsets.walk { ids.insert($1.topicID) }
             ids.formUnion(groups[id]?.pendingOffsets.all.map(\.offset.committed.topicID) ?? [])
+            ids.formUnion(groups[id]?.shares.states.keys.map(\.topicID) ?? [])
         }
         ids.remove(0)
         return ids.sorted()
@@ -112,6 +115,16 @@ extension GroupCore {
         }
     }
 
+    /// Calls `body` with each share partition and its durable state, by group.
+    package func walkShares(_ body: (ShareKey, ShareState) -> Void) {
+        for id in groups.ids {
+            guard let states = groups[id]?.shares.states else { continue }
+            for (key, state) in zip(states.keys, states.values) {
+                body(ShareKey(group: id, key), state)
+            }
+        }
+    }
+
     /// Whether replayed members keep their partitions of unknown topics until the owner confirms
     /// its topics with ``Input/topics(_:isConfirmed:at:)``.
     public var awaitsTopicConfirmation: Bool { turn.awaitsTopicConfirmation }
@@ -123,7 +136,7 @@ extension GroupCore {
 extension Group {
     /// The records from which a replay restores the group's durable state.
     var records: [GroupRecord] {
-        var records = durable.records(of: id)
+        var records = durable.records(of: id) + shares.records
         offsets.walk { partition, committed in
             records.append(.offset(group: id, partition, committed))
         }
@@ -135,6 +148,9 @@ extension Group {
 
     /// Restores the members from the replayed state.
     mutating func revive(_ turn: inout Turn) {
+        if shares.states.values.contains(where: \.needsLeader) {
+            shares.scheduleReminder(after: 0, &turn)
+        }
         if let stored = durable.consumer {
             membership = .consumer(ConsumerGroup(id: id, stored, durable.members, &turn))
         } else {

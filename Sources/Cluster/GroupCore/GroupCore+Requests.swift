@@ -50,6 +50,7 @@ extension GroupCore {
         case .describeConsumerGroups(let request): describe(request, id)
         case .listGroups(let request): list(request, id)
         case .deleteGroups(let request): delete(request, id)
+        case .shareState(let body): changeShares(body, id)
         case .offsetDelete(let body):
             ask(body.groupID, id, request, absent: request.refused(.groupIDNotFound)) {
                 $0.deleteOffsets(id, body, &$1)
@@ -90,6 +91,21 @@ extension GroupCore {
         if isNew, case .observe(.groupRemoved) = turn.effects.last { turn.effects.removeLast() }
     }
 
+    private mutating func changeShares(_ body: ShareStateRequest, _ id: RequestID) {
+        let request = GroupRequest.shareState(body)
+        if case .reset = body.action, !groups.contains(body.groupID) {
+            guard !body.groupID.isEmpty, Group.allows(body.groupID) else {
+                return turn.answer(id, request.refused(.invalidGroupID))
+            }
+            guard makeGroup(body.groupID) else {
+                return turn.answer(id, request.refused(.groupMaxSizeReached))
+            }
+        }
+        ask(body.groupID, id, request, absent: request.refused(.groupIDNotFound)) {
+            $0.changeShares(id, body.action, &$1)
+        }
+    }
+
     private mutating func join(_ request: JoinGroup, _ id: RequestID) {
         if let error = ClassicGroup.refusal(of: request, turn.settings) ?? refusalOfNew(request) {
             let answer = JoinGroup.Answer(error: error, memberID: request.memberID)
@@ -101,6 +117,7 @@ extension GroupCore {
     /// Creates a missing group for a new member; returns an error if that is refused.
     private mutating func refusalOfNew(_ request: JoinGroup) -> GroupError? {
         if let group = groups[request.groupID] {
+            if group.isShare { return .inconsistentGroupProtocol }
             return group.isAvailable ? nil : .coordinatorNotAvailable
         }
         guard request.memberID.isEmpty else { return .unknownMemberID }
@@ -176,7 +193,7 @@ extension GroupCore {
         var seen: Set<HashedID> = []
         let described = request.groupIDs.map { groupID in
             let isNew = seen.insert(HashedID(groupID)).inserted
-            if isNew, let group = groups[groupID],
+            if isNew, let group = groups[groupID], group.isShare == request.isShare,
                 var found = group.membership.consumer?.description
             {
                 if group.isDead { found.state = .dead }
@@ -193,7 +210,7 @@ extension GroupCore {
         let types = Set(request.types.map { $0.lowercased() })
         let listed = groups.ids.compactMap { groups[$0]?.listing }.filter {
             (states.isEmpty || states.contains($0.state.rawValue.lowercased()))
-                && (types.isEmpty || types.contains($0.type.rawValue))
+                && (types.isEmpty || types.contains($0.typeName))
         }
         turn.answer(id, .listGroups(ListGroups.Answer(error: nil, groups: listed)))
     }
@@ -218,10 +235,14 @@ extension GroupCore {
         }
     }
 
-    /// Deletes the offsets that were committed for a topic.
+    /// Deletes the committed offsets and the share states of a topic.
     mutating func deleteTopic(_ topicID: UInt128) {
         guard topicID != 0 else { return }
         for id in groups.ids {
+            if let group = groups[id], group.isShare || !group.shares.isEmpty {
+                let records = group.shares.deletions(turn) { $0 == topicID }
+                if !records.isEmpty { turn.append(records, .topicDeletion(topicID)) }
+            }
             let pending =
                 groups[id]?.projectedPending(turn).all.filter {
                     $0.offset.committed.topicID == topicID

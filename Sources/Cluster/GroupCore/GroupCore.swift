@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
-internal import Participation
+package import Participation
 
 // The coordinator of consumer groups, as a pure state machine.
 //
@@ -10,8 +10,9 @@ internal import Participation
 //                                                 └── a Group each: membership, offsets
 //
 // `GroupCore` coordinates groups of Kafka's classic protocol (`ClassicGroup`) and of its consumer
-// protocol (`ConsumerGroup`). It has no thread, clock or disk: its owner appends its `GroupRecord`s to
-// a log, reports when they are durable, calls it at its next deadline, and delivers its answers.
+// protocol (`ConsumerGroup`), and stores the states of share groups (`ShareTable`). It has no thread,
+// clock or disk: its owner appends its `GroupRecord`s to a log, reports when they are durable, calls it at
+// its next deadline, and delivers its answers.
 
 /// The coordinator of consumer groups.
 ///
@@ -139,6 +140,12 @@ public struct GroupCore: Sendable {
     public var nextDeadline: Int64? {
         [deadlines.first?.time, nextRetentionCheck, mayHavePending ? inquiries.nextTime : nil]
             .compactMap(\.self).min()
+    }
+
+    /// Returns the tasks for the owner since the last call.
+    package mutating func takeTasks() -> [CoordinatorTask] {
+        defer { turn.tasks = [] }
+        return turn.tasks
     }
 
     /// An estimate of the memory of all groups, in bytes.

@@ -7,6 +7,8 @@ package enum CoordinatorTask: Sendable, Equatable {
     /// Ask a majority whether this server still leads the log in the coordinator's term.
     case confirmLeadership
     case allocateProducerID
+    /// Have the leader of a partition load a share group's state; there is no result.
+    case resumeShare(group: String, topicID: UInt128, partition: Int32)
 
     /// The result of a task.
     package enum Result: Sendable, Equatable {

@@ -163,6 +163,20 @@ extension MetricDefinition {
         "cordwood_group_members", .gauge,
         "Members of a consumer group, reported by its coordinator.",
         "group")
+    package static let shareInFlight = MetricDefinition(
+        "cordwood_share_in_flight_records", .gauge,
+        "Records of a share group that were delivered and are not finished, reported by its coordinator.",
+        "group")
+    package static let shareFailedRecords = MetricDefinition(
+        "cordwood_share_failed_records_total", .counter,
+        "Records that a share group has given up: rejected, or exhausted at the delivery limit.",
+        "group", "reason")
+    package static let shareDeadLetters = MetricDefinition(
+        "cordwood_share_dead_letters_total", .counter,
+        "Records of a share group whose dead letters were written.", "group")
+    package static let sharePendingDeadLetters = MetricDefinition(
+        "cordwood_share_pending_dead_letters", .gauge,
+        "Records of a share group whose dead letters are not written yet.", "group")
 
     // MARK: Transactions
 
@@ -284,7 +298,8 @@ extension MetricDefinition {
             dirtyBytes, horizonAge, cleanedBytes, failedPasses,
             leaderlessPartitions, underReplicatedPartitions, replicaLag, leadershipChanges,
             servers, clockError, groupLagRecords, groupLagSeconds, groupTotalLagRecords,
-            groupMaxLagSeconds, groupMembers, groupRebalancing, transactions,
+            groupMaxLagSeconds, groupMembers, groupRebalancing, shareInFlight, shareFailedRecords,
+            shareDeadLetters, sharePendingDeadLetters, transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
             unstableRecords, memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
             diskFree, diskSize, diskState,

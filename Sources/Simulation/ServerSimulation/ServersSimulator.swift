@@ -18,6 +18,8 @@ public struct ServersOptions: RunOptions {
     public var hasTransactions: Bool?
     /// Whether the members of a consumer group run.
     public var hasGroups = false
+    /// Whether the members of a share group run.
+    public var hasShares = false
     /// Whether syncs of stores often lack room, so that logs are reopened.
     package var hasShortages = false
     public var profileName: String? { nil }
@@ -50,6 +52,9 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case partitionRevoked, sessionExpired, rebalanceTimedOut, mixedGroup
     case memberCommitted, commitFenced
     case pairDamaged, diskRolledBack, damageRefused, purgeMissed, recordsTrimmed
+    case lockRenewed, lockExpired, lockMoved, gapAcknowledged
+    case shareGroupReset, shareResumed, shareOffsetReused, lateShareWriteFenced
+    case deadLetterCopied, deadLettersBlocked, deadLettersInherited
 }
 
 /// The result of a run.
@@ -65,6 +70,8 @@ public struct ServersReport: RunReport {
     public var changes = 0
     /// The number of transactions whose commit was acknowledged.
     public var transactions = 0
+    /// The number of deliveries to share consumers.
+    public var deliveries = 0
     public var marks = MarkSet<ServersMark>()
 
     public init() {}
@@ -77,6 +84,7 @@ public struct ServersReport: RunReport {
         commits += other.commits
         changes += other.changes
         transactions += other.transactions
+        deliveries += other.deliveries
         marks.formUnion(other.marks)
     }
 }

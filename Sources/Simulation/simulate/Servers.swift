@@ -40,6 +40,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Run a consumer group with members of both protocols.")
     var groups = false
 
+    @Flag(help: "Run a share group with dead letters and resets.")
+    var shares = false
+
     @Flag(help: "Often fail a store's sync for lack of room, so that its log is reopened.")
     var shortages = false
 
@@ -70,7 +73,7 @@ extension Servers: SeededCommand {
         let flags = [
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
-            ("--shortages", shortages),
+            ("--shares", shares), ("--shortages", shortages),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -84,6 +87,7 @@ extension Servers: SeededCommand {
         options.compacts = compact ? true : nil
         options.hasTransactions = transactions ? true : nil
         options.hasGroups = groups
+        options.hasShares = shares
         options.hasShortages = shortages
         options.leftOut = seeds.leaveOut.numbers
         return [options]
@@ -92,6 +96,7 @@ extension Servers: SeededCommand {
     func line(of report: ServersReport) -> String {
         "\(report.time / 1000) s, \(report.records) records, \(report.commits) offset commits, "
             + "\(report.transactions) transactions, \(report.changes) changes"
+            + (shares ? ", \(report.deliveries) deliveries" : "")
     }
 
     func summary(of total: ServersReport, seconds: Double) -> [String] {

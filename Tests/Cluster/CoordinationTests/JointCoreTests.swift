@@ -30,6 +30,7 @@ extension Owner<JointCore> {
             switch tasks.removeFirst() {
             case .confirmLeadership: send(.taskEnded(.confirmed(true)))
             case .allocateProducerID: send(.taskEnded(.allocated(7)))
+            case .resumeShare: break
             case .call(let calls):
                 for call in calls {
                     let id = request(.transaction(.call(call)))

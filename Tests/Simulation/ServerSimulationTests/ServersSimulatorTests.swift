@@ -20,6 +20,15 @@ struct ServersSimulatorTests {
         #expect(report.changes > 0)
     }
 
+    @Test("drain a share group, and repeat that exactly")
+    func shares() throws {
+        var options = ServersOptions()
+        options.hasShares = true
+        let report = try ServersSimulator.run(seed: 2, options)
+        #expect(report.deliveries > 0)
+        #expect(try ServersSimulator.run(seed: 2, options).digest == report.digest)
+    }
+
     @Test("repeat a run exactly, and run otherwise without an act")
     func determinism() throws {
         let digest = try run(5, servers: 3).digest

@@ -9,11 +9,11 @@ internal import Faults
 struct GroupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "group",
-        abstract: "Inspect, join, configure, reset and delete consumer groups.",
+        abstract: "Inspect, join, configure, reset and delete groups.",
         discussion: examples(
             "cordwood group lag billing",
             "cordwood group reset billing --topic orders --to @-1h",
-            "A group is created when its first member joins."),
+            "A consumer group or a share group is created when its first member joins."),
         subcommands: [
             GroupListCommand.self, GroupDescribeCommand.self, GroupLagCommand.self,
             GroupConsumeCommand.self, GroupConfigCommand.self, GroupResetCommand.self,
@@ -24,12 +24,13 @@ struct GroupCommand: ParsableCommand {
 /// `cordwood group list`.
 struct GroupListCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List consumer groups.",
+        commandName: "list", abstract: "List consumer groups and share groups.",
         discussion: examples(
             "cordwood group list", "cordwood group list --state stable --state empty -o json",
             """
             STATES: stable, empty (no members), dead (being deleted). During a rebalance: assigning \
-            and reconciling, or, for classic groups, preparing-rebalance and completing-rebalance.
+            and reconciling, or, for classic groups, preparing-rebalance and completing-rebalance. \
+            Share groups also show their lag, records in flight and dead letters.
             """))
 
     @Option(
@@ -41,17 +42,31 @@ struct GroupListCommand: Verb {
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
-        let groups = try await connection.withClient(in: session) { client in
-            try await client.listGroups(states: state)
+        let rows = try await connection.withClient(in: session) { client in
+            try await listRows(client)
         }
-        if groups.isEmpty, output.format == .table {
+        if rows.isEmpty, output.format == .table {
             session.console.say(
                 state.isEmpty
                     ? "no groups; a group is created when its first consumer joins"
                     : "no groups in this state")
         }
-        let listing = Listing(groups.map { GroupRows.fields(of: $0) })
-        try await session.output.write(listing.text(as: output.format))
+        try await session.output.write(Listing(rows).text(as: output.format))
+    }
+
+    private func listRows(_ client: CordwoodClient) async throws -> [[Listing.Field]] {
+        let groups = try await client.listGroups(states: state)
+        guard groups.contains(where: \.isShare) else {
+            return groups.map { GroupRows.fields(of: $0) }
+        }
+        var rows: [[Listing.Field]] = []
+        for group in groups {
+            // A group stays listed if it was just deleted, or the caller may not describe it.
+            let description = group.isShare ? try? await client.describeGroup(group.name) : nil
+            try Task.checkCancellation()
+            rows.append(GroupRows.fields(of: group) + GroupRows.shareTotals(of: description))
+        }
+        return rows
     }
 }
 
@@ -64,7 +79,8 @@ struct GroupDeleteCommand: Verb {
             "cordwood group delete billing", "cordwood group delete billing --topic orders --yes",
             """
             The group must have no members; with --topic, none that subscribe to the topic. No \
-            records are deleted. Later members start at their auto.offset.reset position.
+            records are deleted. Later members start at their auto.offset.reset position. A share \
+            group must be empty in both cases, and starts again at its share.auto.offset.reset.
             """))
 
     @Argument(help: "The group to delete.")

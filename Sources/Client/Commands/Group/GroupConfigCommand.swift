@@ -6,14 +6,15 @@ internal import CordwoodClient
 /// `cordwood group config`.
 struct GroupConfigCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "config", abstract: "Show or change the settings of a consumer group.",
+        commandName: "config", abstract: "Show or change the settings of a group.",
         usage: "cordwood group config GROUP [--set name=value] [--reset name]",
         discussion: examples(
             "cordwood group config billing",
-            "cordwood group config billing --set consumer.session.timeout.ms=20s",
+            "cordwood group config workers --set share.auto.offset.reset=earliest",
             """
-            The group need not exist yet. The settings apply to members that use the consumer \
-            protocol (KIP-848); classic members set their own timeouts.
+            The group need not exist yet. The consumer.* settings apply to members that use the \
+            consumer protocol (KIP-848); classic members set their own timeouts. The share.* and \
+            errors.* settings apply to share groups. Durations take units, as in 30s or by_duration:12h.
             """))
 
     @Argument(help: "The group.")

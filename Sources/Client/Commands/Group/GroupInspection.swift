@@ -15,7 +15,9 @@ struct GroupDescribeCommand: Verb {
             """
             TARGET-ASSIGNMENT lists the partitions that a member will own after the rebalance. \
             LAG-SECONDS is the age of the oldest unconsumed record. Without a committed offset, all \
-            records of a partition count. A dash means that no offset is committed or the lag is unknown.
+            records of a partition count. A dash means that no offset is committed or the lag is unknown. \
+            In a share group, all records before START-OFFSET are finished, those IN-FLIGHT were \
+            delivered and are not finished, and EXHAUSTED ones reached the delivery limit.
             """))
 
     @Argument(help: "The group.")

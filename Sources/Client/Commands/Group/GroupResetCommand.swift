@@ -7,7 +7,7 @@ internal import Faults
 /// `cordwood group reset`.
 struct GroupResetCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "reset", abstract: "Reset a consumer group's offsets.",
+        commandName: "reset", abstract: "Reset a group's offsets.",
         usage: "cordwood group reset GROUP --to POSITION | --shift NUMBER [options]",
         discussion: examples(
             "cordwood group reset billing --topic orders --to @-1h --dry-run",
@@ -15,7 +15,9 @@ struct GroupResetCommand: Verb {
             """
             The group must have no members. POSITION is as in `cordwood consume --from`; an offset \
             out of range is clamped to the partition's start or end. With --topic, a missing group \
-            is created.
+            is created as a consumer group; for a new share group, set share.auto.offset.reset with \
+            `cordwood group config` instead. A share group forgets its records in flight and their \
+            pending dead letters.
             """))
 
     @Argument(help: "The group.")
@@ -83,7 +85,7 @@ struct GroupResetCommand: Verb {
                 let count = HumanText.noun(planned.count, "partition")
                 try await Confirmation.ask(
                     isNew
-                        ? "The group \(group) does not exist. This creates it, with offsets in \(count)."
+                        ? "The group \(group) does not exist. This creates a consumer group, with offsets in \(count)."
                         : "This resets the offsets of \(group) in \(count).", name: group,
                     repeated: isNew
                         ? "The group does not exist; --yes would create it. See cordwood group list."

@@ -21,8 +21,10 @@ enum GroupRows {
             partitions("target_assignment", member.targetAssignment),
             number("epoch", member.epoch.map(Int64.init)), .text("type", member.type),
         ]
-        // The table of a classic group does not need these columns.
-        if member.epoch == nil { details = details.map { .hidden($0.name, $0.json) } }
+        // The table of a classic group or a share group does not need these columns.
+        if member.epoch == nil || member.type == "share" {
+            details = details.map { .hidden($0.name, $0.json) }
+        }
         return [
             .text("member", member.id), .text("instance", member.instanceID),
             .text("client", member.clientID), .text("host", member.clientHost),
@@ -54,7 +56,7 @@ enum GroupRows {
     }
 
     static func fields(of offset: GroupOffset) -> [Listing.Field] {
-        [
+        var fields: [Listing.Field] = [
             .text("topic", offset.topic), .count("partition", offset.partition),
             number("committed", offset.committedOffset?.rawValue),
             .hidden("start", number(offset.logStartOffset?.rawValue)),
@@ -63,6 +65,28 @@ enum GroupRows {
             seconds("lag_seconds", offset.lagTime), .text("member", offset.memberID),
             .hidden("metadata", .string(offset.metadata)),
             .hidden("commit_time", .text(offset.commitTime?.text)),
+        ]
+        guard let share = offset.share else { return fields }
+        // JSON keeps these fields, so that scripts can read all types of group alike.
+        for index in fields.indices where ["committed", "member"].contains(fields[index].name) {
+            fields[index].text = nil
+        }
+        fields.insert(number("start_offset", offset.committedOffset?.rawValue), at: 2)
+        return fields + [
+            number("in_flight", share.inFlight), number("rejected", share.rejected),
+            number("exhausted", share.exhausted), number("dead_letters", share.deadLetters),
+            number("pending_dead_letters", share.pendingDeadLetters),
+        ]
+    }
+
+    /// The totals of a share group; dashes or nulls without a description.
+    static func shareTotals(of description: GroupDescription?) -> [Listing.Field] {
+        let shares = description?.offsets.compactMap(\.share)
+        let lag = description.map(GroupLag.init)
+        return [
+            number("lag_records", lag.flatMap { $0.unknownCount == 0 ? Int64($0.records) : nil }),
+            number("in_flight", shares?.map(\.inFlight).reduce(0, &+)),
+            number("dead_letters", shares?.map(\.deadLetters).reduce(0, &+)),
         ]
     }
 

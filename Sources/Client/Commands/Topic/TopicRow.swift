@@ -53,6 +53,12 @@ struct TopicSettingText: Sendable, Equatable {
             let milliseconds = SettingText.milliseconds(String(value.dropFirst(9).dropLast()))
         {
             value = "interval(\(milliseconds))"
+        } else if name == "share.auto.offset.reset", value.hasPrefix("by_duration:"),
+            let milliseconds = SettingText.milliseconds(String(value.dropFirst(12)))
+        {
+            let fraction =
+                milliseconds % 1000 == 0 ? "" : ".\(String(1000 + milliseconds % 1000).dropFirst())"
+            value = "by_duration:PT\(milliseconds / 1000)\(fraction)S"
         }
     }
 

@@ -17,8 +17,10 @@ public struct ConsumerGroup: Sendable, Hashable {
     public let memberCount: Int
     /// The node that coordinates the group.
     public let coordinator: Coordinator
-    /// The rebalance protocol: `classic` or `consumer` (KIP-848).
+    /// The group protocol: `classic`, `consumer` (KIP-848) or `share` (KIP-932).
     public internal(set) var type = "classic"
+
+    package var isShare: Bool { type == "share" }
 
     /// The state of a group, by Kafka's name; newer servers may send more states.
     public struct State: RawRepresentable, Sendable, Hashable {
@@ -81,7 +83,7 @@ public struct GroupMember: Sendable, Hashable {
     public let clientHost: String
     /// The assigned partitions, by topic and number.
     public let assignment: [GroupPartition]
-    /// The member's protocol: `classic` or `consumer`.
+    /// The member's protocol: `classic`, `consumer` or `share`.
     public internal(set) var type = "classic"
     /// The member epoch; `nil` in a classic group.
     public internal(set) var epoch: Int?
@@ -115,6 +117,8 @@ public struct GroupOffset: Sendable, Hashable {
     /// The partition's number.
     public let partition: Int
     /// The offset of the next record to consume; `nil` where none was committed.
+    ///
+    /// In a share group it is the start offset, before which all records are finished.
     public let committedOffset: Offset?
     /// The metadata that the member sent with the commit.
     public let metadata: String
@@ -130,6 +134,20 @@ public struct GroupOffset: Sendable, Hashable {
     public let lagTime: Duration?
     /// The member that the partition is assigned to.
     public let memberID: String?
+    /// The counts of a share group; `nil` in other groups.
+    package var share: ShareCounts?
+}
+
+/// The numbers of records of a share group in one partition.
+package struct ShareCounts: Sendable, Hashable {
+    /// Records that were delivered and are not finished.
+    package let inFlight: Int64
+    /// Records in flight that wait for their dead letters to be written.
+    package let pendingDeadLetters: Int64
+    package let rejected: Int64
+    /// Records that have reached the delivery limit.
+    package let exhausted: Int64
+    package let deadLetters: Int64
 }
 
 /// A topic and some or all of its partitions.

@@ -4,7 +4,7 @@ internal import LogAPI
 internal import Records
 
 extension CordwoodClient {
-    /// Lists the consumer groups, by name.
+    /// Lists the consumer groups and share groups, by name.
     ///
     /// - Parameter states: Only groups in one of these states; all when empty.
     /// - Throws: ``CordwoodError/Code/invalidArgument`` for a state that the server does not know.
@@ -82,7 +82,7 @@ extension CordwoodClient {
     /// The group's members must be stopped, since running members would keep their positions.
     ///
     /// - Parameters:
-    ///   - group: The group. An unknown group is created if `topics` is not empty.
+    ///   - group: The group. An unknown group is created as a consumer group if `topics` is not empty.
     ///   - topics: The partitions to reset; all with committed offsets when empty.
     ///   - target: The position to reset to.
     ///   - dryRun: Only report the changes, without committing them.
@@ -244,6 +244,11 @@ extension GroupOffset {
             lag: message.hasLagRecords ? Int(clamping: message.lagRecords) : nil,
             lagTime: message.hasLagMs ? .milliseconds(message.lagMs) : nil,
             memberID: message.memberID.isEmpty ? nil : message.memberID)
+        guard message.hasShare else { return }
+        let counts = message.share
+        share = ShareCounts(
+            inFlight: counts.inFlight, pendingDeadLetters: counts.pendingDeadLetters,
+            rejected: counts.rejected, exhausted: counts.exhausted, deadLetters: counts.deadLetters)
     }
 }
 

@@ -10,8 +10,8 @@ package import Faults
 ///  80  text group id, settings to set, u32 count and as many names to reset
 /// ```
 ///
-/// The proposer validates names and values, as for a ``TopicChange``. The event needs
-/// ``ClusterState/consumerGroupsLevel``.
+/// The proposer validates names and values, as for a ``TopicChange``. The event needs its
+/// ``featureLevel``.
 public struct GroupConfigChange: Sendable, Equatable {
     let group: String
     let values: [TopicOverride]
@@ -25,7 +25,7 @@ public struct GroupConfigChange: Sendable, Equatable {
         var values: [TopicOverride] = []
         for (name, text) in set.sorted(by: { $0.key < $1.key }) {
             let value = try GroupConfigKey.named(name).parse(text)
-            values.append(TopicOverride(name: name, value: "\(value)"))
+            values.append(TopicOverride(name: name, value: value))
         }
         for name in reset { _ = try GroupConfigKey.named(name) }
         self.group = group
@@ -33,19 +33,36 @@ public struct GroupConfigChange: Sendable, Equatable {
         self.reset = reset
     }
 
+    /// The feature level from which all servers know the values.
+    package var featureLevel: UInt16 {
+        values.contains { GroupConfigKey(rawValue: $0.name)?.shareDefault != nil }
+            ? ClusterState.shareGroupsLevel : ClusterState.consumerGroupsLevel
+    }
+
+    /// The dead-letter topic that the change sets, if any.
+    package var deadLetterTopic: String? {
+        values.first { $0.name == GroupConfigKey.deadLetterTopic.rawValue && !$0.value.isEmpty }?
+            .value
+    }
+
     /// Throws unless the group's settings are consistent after the change.
     package func check(
-        against configs: GroupConfigs, defaults: (GroupConfigKey) -> Int64
+        against configs: GroupConfigs, defaults: (GroupConfigKey) -> String
     ) throws(Fault) {
         var changed = configs
         try changed.apply(self)
-        let interval = changed.value(.heartbeatInterval, of: group) ?? defaults(.heartbeatInterval)
-        let timeout = changed.value(.sessionTimeout, of: group) ?? defaults(.sessionTimeout)
-        guard interval >= timeout else { return }
-        throw Fault(
-            .invalidSetting,
-            "\(GroupConfigKey.heartbeatInterval.rawValue) (\(interval)) must be less than "
-                + "\(GroupConfigKey.sessionTimeout.rawValue) (\(timeout))")
+        func value(_ key: GroupConfigKey) -> Int64 {
+            changed.value(key, of: group) ?? Int64(defaults(key)) ?? 0
+        }
+        let pairs: [(GroupConfigKey, GroupConfigKey)] = [
+            (.heartbeatInterval, .sessionTimeout), (.shareHeartbeatInterval, .shareSessionTimeout),
+        ]
+        for (interval, timeout) in pairs where value(interval) >= value(timeout) {
+            throw Fault(
+                .invalidSetting,
+                "\(interval.rawValue) (\(value(interval))) must be less than "
+                    + "\(timeout.rawValue) (\(value(timeout)))")
+        }
     }
 
     func append(to bytes: inout [UInt8]) {

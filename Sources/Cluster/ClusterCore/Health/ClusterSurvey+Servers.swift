@@ -167,6 +167,9 @@ extension ClusterSurvey {
         }
         health.problems += CompactionReview(of: self).problems(of: server, report)
         health.problems += report.limits.compactMap { $0.problem(of: server, named: name(server)) }
+        health.problems += report.deadLetterFailures.map {
+            $0.problem(of: server, named: name(server))
+        }
         health.problems += report.issuerFailures.map { $0.problem(of: server, named: name(server)) }
         if !report.gossipTrouble.isEmpty {
             health.problems.append(

@@ -28,6 +28,7 @@ internal import Bytes
 ///      …  list of delayed purges: topic id, u32 partition, list of servers: u32
 ///      …  list of limits: text name, u16 percent in use, text remedy
 ///      …  list of failed issuers: text name, text reason, u8 1 if earlier keys are in use
+///      …  list of share groups with blocked dead letters: text id, text reason
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -84,6 +85,7 @@ extension ServerReport {
             bytes.appendText(failure.reason.shortened)
             bytes.append(failure.hasKeys ? 1 : 0)
         }
+        bytes.appendRefusals(deadLetterFailures.map { Refusal(name: $0.group, reason: $0.reason) })
         return bytes
     }
 
@@ -128,6 +130,9 @@ extension ServerReport {
             delayedPurges = reader.isAtEnd ? [] : try reader.delayedPurges()
             limits = reader.isAtEnd ? [] : try reader.limits()
             issuerFailures = reader.isAtEnd ? [] : try reader.issuerFailures()
+            deadLetterFailures = (reader.isAtEnd ? [] : try reader.refusals()).map {
+                DeadLetterFailure(group: $0.name, reason: $0.reason)
+            }
         } catch {
             return nil
         }

@@ -153,6 +153,7 @@ public struct ServerReport: Sendable, Equatable {
     public var delayedPurges: [DelayedPurge] = []
     package var limits: [LimitUsage] = []
     package var issuerFailures: [IssuerFailure] = []
+    package var deadLetterFailures: [DeadLetterFailure] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

@@ -40,6 +40,12 @@ enum TopicSettingTable {
             the operating system decides when to write it.
             """),
         Row(
+            DeadLetterTopic.setting, boolean,
+            .init(\.takesDeadLetters, text: { "\($0)" }, value: { Bool($0) }), role: .compatibility,
+            kafka: .boolean, featureLevel: ClusterState.shareGroupsLevel,
+            earlier: .words(["false"]), isInKafka: false,
+            "Whether share groups may write their dead letters to the topic."),
+        Row(
             "max.message.bytes", .size((1 << 10)...(64 << 20)), .number(\.messageBytesMax),
             kafka: .int, brokerName: "message.max.bytes",
             "Maximum size of a record or record batch."),

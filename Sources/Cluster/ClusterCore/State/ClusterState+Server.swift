@@ -43,8 +43,10 @@ extension ClusterState {
     package static let schemasLevel: UInt16 = 10
     /// The feature level from which access rules and forwarded calls name the groups of tokens.
     package static let groupRulesLevel: UInt16 = 11
+    /// The feature level from which coordinators store share groups (KIP-932).
+    package static let shareGroupsLevel: UInt16 = 12
     /// The highest feature level that this release knows.
-    public static let knownLevel = groupRulesLevel
+    public static let knownLevel = shareGroupsLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -22,7 +22,7 @@ package struct GroupConfigs: Sendable, Equatable {
     /// Sorted by group id; each has at least one override.
     private var entries: [Entry] = []
 
-    init() {}
+    package init() {}
 
     var isEmpty: Bool { entries.isEmpty }
 
@@ -30,12 +30,15 @@ package struct GroupConfigs: Sendable, Equatable {
     package var groups: [String] { entries.map(\.group) }
 
     /// The value that a group has set; `nil` if the default applies.
+    package func text(_ key: GroupConfigKey, of group: String) -> String? {
+        let override = entries[range(of: group)].first?.overrides.first { $0.name == key.rawValue }
+        // The default stands in for a value that only another release accepts.
+        return override.flatMap { try? key.parse($0.value) }
+    }
+
+    /// The number that a group has set; `nil` if the default applies.
     package func value(_ key: GroupConfigKey, of group: String) -> Int64? {
-        let overrides = entries[range(of: group)].first?.overrides ?? []
-        guard let override = overrides.first(where: { $0.name == key.rawValue }),
-            let value = Int64(override.value), key.range.contains(value)
-        else { return nil }
-        return value
+        text(key, of: group).flatMap { Int64($0) }
     }
 
     /// The position of a group's entry, or the empty range at which to insert it.

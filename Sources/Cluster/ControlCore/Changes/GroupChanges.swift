@@ -3,10 +3,8 @@
 package import ClusterCore
 package import Faults
 
-/// Changes the settings of consumer groups, and guards the formats of the consumer protocol.
+/// Changes the settings of groups, and guards the formats of their protocols.
 package final class GroupChanges {
-    private static let level = ClusterState.consumerGroupsLevel
-
     private let proposals: Proposals
     private let gate: FeatureGate
 
@@ -15,24 +13,27 @@ package final class GroupChanges {
         self.gate = gate
     }
 
-    /// Marks the data directory, before a coordinator here stores facts of the consumer protocol.
-    package func enableConsumerProtocol() throws(Fault) {
-        try gate.require(Self.level, for: "the consumer group protocol", else: .invalidArgument)
-        try gate.mark(Self.level)
+    /// Marks the data directory, before a coordinator here stores facts of a protocol.
+    package func enable(_ name: String, level: UInt16) throws(Fault) {
+        try gate.require(level, for: name, else: .invalidArgument)
+        try gate.mark(level)
     }
 
     /// Sets and resets settings of a group.
     ///
     /// - Parameter defaults: The values of the settings that a group does not override.
     package func configure(
-        _ change: GroupConfigChange, defaults: @escaping (GroupConfigKey) -> Int64,
-        validateOnly: Bool, then completion: @escaping Completion<Void>
+        _ change: GroupConfigChange, defaults: @escaping (GroupConfigKey) -> String,
+        deadLetterPrefix: String, validateOnly: Bool, then completion: @escaping Completion<Void>
     ) {
         let decide: Proposals.Decision = { [gate] state throws(Fault) in
-            try gate.require(Self.level, for: "a group setting", else: .invalidSetting)
+            try gate.require(change.featureLevel, for: "a group setting", else: .invalidSetting)
             try change.check(against: state.groupConfigs, defaults: defaults)
+            if let name = change.deadLetterTopic {
+                try DeadLetterTopic.find(name, in: state, prefix: deadLetterPrefix)
+            }
             guard !validateOnly else { return [] }
-            try gate.mark(Self.level)
+            try gate.mark(change.featureLevel)
             return [.group(change)]
         }
         proposals.submit(decide, then: finishing(completion))

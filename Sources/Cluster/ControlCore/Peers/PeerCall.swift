@@ -29,6 +29,9 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case stopPhase = 22
     case stopPermit = 23
     case files = 24
+    case shareState = 25
+    case resumeShare = 26
+    case deadLetters = 27
 }
 
 /// The request or the response of a call between servers.

@@ -25,7 +25,10 @@ extension ConsumerGroup {
         let isNew = members[member.id].map { $0.stored.hasLeft || $0.type == .classic } ?? true
         member = admit(member, &turn)
         // A request with another epoch may be a delayed one. It only repeats the last answer.
-        if isNew || request.memberEpoch == member.stored.epoch {
+        let isCurrent = isNew || request.memberEpoch == member.stored.epoch
+        if isCurrent, isShare {
+            member.enter(target.epoch)
+        } else if isCurrent {
             if isNew { releaseInherited(of: &member) }
             member.endRevocation(owned: request.owned)
             reconcile(&member)
@@ -52,10 +55,15 @@ extension ConsumerGroup {
         answer.memberID = member.id
         answer.memberEpoch = member.stored.epoch
         answer.sessionTimeout = Int64(member.stored.sessionTimeout)
-        let isSettled = !isAssigning && member.isReconciled(to: target.epoch)
+        let isSettled = !isAssigning && (isShare || member.isReconciled(to: target.epoch))
         answer.heartbeatInterval = min(
             request.heartbeatInterval ?? settings.consumerHeartbeatInterval,
             answer.sessionTimeout / 3, isSettled ? .max : settings.reconcilingHeartbeatInterval)
+        guard !isShare else {
+            // These members do not acknowledge their assignment, so each answer has it.
+            answer.assignment = target.topics.assignments(of: freePartitions(for: member))
+            return answer
+        }
         // Clients send all fields after an error, when they may have missed an answer.
         let isFull = request.rebalanceTimeout != nil && request.owned != nil
         if isFull || request.memberEpoch != member.stored.epoch || !member.hasAcknowledged

@@ -4,21 +4,22 @@
 extension ConsumerGroup {
     var state: GroupState {
         if members.isEmpty { return .empty }
+        if isShare { return .stable }
         if isAssigning { return .assigning }
         return members.all.allSatisfy { $0.isReconciled(to: target.epoch) } ? .stable : .reconciling
     }
 
     var listing: ListGroups.Group {
         ListGroups.Group(
-            groupID: id, protocolType: Self.protocolType, state: state,
-            memberCount: members.all.count, type: .consumer)
+            groupID: id, protocolType: protocolType, state: state,
+            memberCount: members.all.count, type: .consumer, isShare: isShare)
     }
 
     var description: DescribeConsumerGroups.Group {
         var group = DescribeConsumerGroups.Group(groupID: id, error: nil)
         group.state = state
         (group.groupEpoch, group.assignmentEpoch) = (epoch, target.epoch)
-        group.assignor = target.assignor.rawValue
+        group.assignor = target.assignorName
         group.members = members.all.map { member in
             let stored = member.stored
             return DescribeConsumerGroups.Member(
@@ -37,15 +38,16 @@ extension ConsumerGroup {
             let stored = member.stored
             return GroupOverview.Member(
                 memberID: member.id, instanceID: stored.instanceID, clientID: stored.clientID,
-                clientHost: stored.clientHost, partitions: target.topics.name(member.assigned),
+                clientHost: stored.clientHost,
+                partitions: target.topics.name(isShare ? stored.target : member.assigned),
                 type: member.type, epoch: stored.describedEpoch,
                 target: target.topics.name(stored.target), topics: stored.subscription.topics,
                 pattern: stored.subscription.pattern)
         }
         return GroupOverview(
-            groupID: id, state: state, protocolType: Self.protocolType,
-            protocolName: target.assignor.rawValue, generation: epoch, members: described,
-            commits: [], type: .consumer, assignmentEpoch: target.epoch)
+            groupID: id, state: state, protocolType: protocolType,
+            protocolName: target.assignorName, generation: epoch, members: described,
+            commits: [], type: .consumer, assignmentEpoch: target.epoch, isShare: isShare)
     }
 }
 

@@ -7,8 +7,12 @@ internal import Records
 /// A change of members, subscriptions or topics raises the group epoch; the ``TargetAssignment``
 /// follows it, and each ``ConsumerMember`` follows that. The state here is ahead of the log, so the
 /// ``MembershipJournal`` holds back answers until their state is durable.
+///
+/// The members of a share group hold no partition, so each uses its target at once.
 struct ConsumerGroup: Sendable {
     static let protocolType = "consumer"
+    /// The protocol type and the group type of share groups.
+    static let shareType = "share"
     /// The epoch at which the group starts over; one input raises the epoch by less than the rest.
     static let epochMax = Int32.max - 16
 
@@ -28,12 +32,13 @@ struct ConsumerGroup: Sendable {
 
     /// A group that is not stored yet.
     init(
-        id: String, epoch: Int32, topics: [GroupTopic], members: [ConsumerMember],
+        id: String, isShare: Bool = false, epoch: Int32, topics: [GroupTopic],
+        members: [ConsumerMember],
         _ turn: inout Turn
     ) {
         self.id = id
         self.epoch = min(epoch, Self.epochMax)
-        target = TargetAssignment(epoch: self.epoch, topics: GroupTopics(topics))
+        target = TargetAssignment(epoch: self.epoch, isShared: isShare, topics: GroupTopics(topics))
         stateTime = turn.time.wallTime.rawValue
         (emptySince, nextAssignmentTime) = (turn.now, turn.now)
         // A snapshot that was interrupted after a failed append can mix two states of the group.
@@ -55,7 +60,9 @@ struct ConsumerGroup: Sendable {
             ConsumerMember(id: $0, $1)
         }
         let highest = replayed.reduce(stored.epoch) { max($0, $1.stored.epoch) }
-        self.init(id: id, epoch: highest, topics: stored.topics, members: replayed, &turn)
+        self.init(
+            id: id, isShare: stored.isShare, epoch: highest, topics: stored.topics,
+            members: replayed, &turn)
         target.epoch = min(stored.assignmentEpoch, epoch)
         target.assignor = stored.assignor
         stateTime = stored.stateTime
@@ -66,6 +73,8 @@ struct ConsumerGroup: Sendable {
     }
 
     var isAssigning: Bool { target.epoch < epoch }
+    var isShare: Bool { target.isShared }
+    var protocolType: String { isShare ? Self.shareType : Self.protocolType }
 
     // MARK: Members
 
@@ -139,11 +148,17 @@ struct ConsumerGroup: Sendable {
             turn.observe(
                 .generationBegan(
                     group: id, generation: epoch, memberCount: members.all.count,
-                    protocolName: target.assignor.rawValue))
+                    protocolName: target.assignorName))
         }
     }
 
     // MARK: The log
+
+    var metadata: ConsumerGroupMetadata {
+        ConsumerGroupMetadata(
+            epoch: epoch, assignmentEpoch: target.epoch, stateTime: stateTime,
+            assignor: target.assignor, topics: target.topics.all, isShare: isShare)
+    }
 
     /// Completes the changes of an input, and returns the records to append.
     mutating func finishInput(_ turn: inout Turn) -> [GroupRecord] {
@@ -153,9 +168,6 @@ struct ConsumerGroup: Sendable {
         }
         advanceEpochs(&turn)
         guard let changes = journal.flush(&turn) else { return [] }
-        let metadata = ConsumerGroupMetadata(
-            epoch: epoch, assignmentEpoch: target.epoch, stateTime: stateTime,
-            assignor: target.assignor, topics: target.topics.all)
         return (changes.includesGroup ? [.consumerGroup(id: id, metadata)] : [])
             + changes.memberIDs.keys.map { .consumerMember(group: id, id: $0, members[$0]?.stored) }
     }

@@ -4,9 +4,13 @@
 struct TargetAssignment: Sendable {
     /// The group epoch for which the targets were computed.
     var epoch: Int32
+    /// Whether members share partitions, whatever ``assignor`` is.
+    var isShared = false
     var assignor = Assignor.uniform
     /// The subscribed topics, and those of partitions that members still held.
     var topics = GroupTopics()
+
+    var assignorName: String { isShared ? ShareAssignor.name : assignor.rawValue }
 
     /// Whether a subscribed topic was created, deleted or extended since the computation.
     func hasOutdatedTopics(for members: ConsumerMemberTable, _ turn: Turn) -> Bool {
@@ -39,11 +43,12 @@ struct TargetAssignment: Sendable {
             members[index].topicIndexes =
                 repeats ? members[index - 1].topicIndexes : indexes(of: subscription)
         }
-        let targets = assignor.assign(
-            topics.all,
-            to: members.map {
-                Assignor.Member(topics: $0.topicIndexes ?? [], current: $0.stored.target)
-            })
+        let inputs = members.map {
+            Assignor.Member(topics: $0.topicIndexes ?? [], current: $0.stored.target)
+        }
+        let targets =
+            isShared
+            ? ShareAssignor.assign(topics.all, to: inputs) : assignor.assign(topics.all, to: inputs)
         for index in members.indices {
             members[index].stored.target = targets[index]
             if members[index].stored.hasLeft { members[index].releaseSurplus() }

@@ -19,15 +19,22 @@ extension Int32: ExactKey {
     func precedes(_ other: Int32) -> Bool { self < other }
 }
 
+extension GroupPartition: ExactKey {
+    func isSame(as other: GroupPartition) -> Bool { self == other }
+    func precedes(_ other: GroupPartition) -> Bool { self < other }
+}
+
 /// An id as the key of a dictionary or set, compared byte by byte.
-struct HashedID: Hashable, Sendable {
-    private let text: String
+package struct HashedID: Hashable, Sendable {
+    let text: String
 
-    init(_ text: String) { self.text = text }
+    package init(_ text: String) { self.text = text }
 
-    static func == (left: HashedID, right: HashedID) -> Bool { left.text.isSame(as: right.text) }
+    package static func == (left: HashedID, right: HashedID) -> Bool {
+        left.text.isSame(as: right.text)
+    }
 
-    func hash(into hasher: inout Hasher) {
+    package func hash(into hasher: inout Hasher) {
         // The hash of `String` is the same for all spellings, so a client could choose collisions.
         for byte in text.utf8 { hasher.combine(byte) }
     }

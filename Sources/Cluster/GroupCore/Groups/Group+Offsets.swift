@@ -113,6 +113,7 @@ extension Group {
     /// Members of the current generation may commit, and others while the group has no members.
     private func refusal(of request: OffsetCommit) -> GroupError? {
         guard isAvailable else { return .coordinatorNotAvailable }
+        guard !isShare else { return .groupIDNotFound }
         if request.generation < 0, membership.emptySince != nil { return nil }
         guard
             request.generation >= 0 || !request.memberID.isEmpty || request.instanceID != nil
@@ -191,6 +192,7 @@ extension Group {
 
     private var refusalOfDelete: GroupError? {
         guard isAvailable else { return .coordinatorNotAvailable }
+        guard !isShare else { return .groupIDNotFound }
         return membership.emptySince != nil || membership.protocolType == "consumer"
             ? nil : .nonEmptyGroup
     }
@@ -210,6 +212,7 @@ extension Group {
         var forgotten = offsets.partitions()
         forgotten += turn.partitionsUnderWay(in: id).filter { offsets[$0] == nil }
         var records = forgotten.map { GroupRecord.offset(group: id, $0, nil) }
+        records += shares.deletions(turn) { _ in true }
         if !durable.isEmpty || appendsUnderWay > 0 || records.isEmpty {
             records.append(.group(id: id, nil))
         }

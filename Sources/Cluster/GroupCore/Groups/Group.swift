@@ -14,6 +14,7 @@ struct Group: Sendable {
     var offsets = OffsetTable()
     /// The durable offsets of open transactions.
     var pendingOffsets = PendingOffsets()
+    var shares: ShareTable
     var durable = DurableMembership()
     /// The number of pending appends, and the offsets in them.
     var appendsUnderWay = 0
@@ -24,6 +25,7 @@ struct Group: Sendable {
 
     init(id: String, at time: GroupTime) {
         self.id = id
+        shares = ShareTable(of: id)
         membership = .classic(ClassicGroup(id: id, at: time))
     }
 
@@ -33,7 +35,7 @@ struct Group: Sendable {
     /// An estimate of the group's memory in bytes, with its share of a snapshot.
     var footprint: Int {
         2048 + offsets.bytes + (offsets.count + pendingOffsets.count) * (192 + 2 * id.utf8.count)
-            + membership.footprint
+            + membership.footprint + shares.footprint
     }
 
     /// Whether the group takes requests that change it.
@@ -47,7 +49,9 @@ struct Group: Sendable {
 
     /// The time at which a group without members and offsets is removed; `nil` while it has some.
     func removalTime(_ settings: GroupSettings) -> Int64? {
-        guard offsets.isEmpty, isUnused, let since = membership.emptySince else { return nil }
+        guard offsets.isEmpty, shares.isEmpty, isUnused, let since = membership.emptySince else {
+            return nil
+        }
         return durable.isEmpty ? .min : since + settings.emptyGroupRetention
     }
 
@@ -55,6 +59,7 @@ struct Group: Sendable {
     mutating func expire(_ turn: inout Turn) {
         withClassic(&turn) { $0.expire(&$1) }
         withConsumer(&turn) { $0.expire(&$1) }
+        shares.remindLeaders(&turn)
         if let removalTime = removalTime(turn.settings), removalTime <= turn.now {
             delete(.removal(group: id), &turn)
         }
@@ -103,12 +108,34 @@ struct Group: Sendable {
 
     /// Handles a heartbeat of the consumer protocol; an accepted join converts a classic group.
     mutating func heartbeat(_ id: RequestID, _ request: ConsumerHeartbeat, _ turn: inout Turn) {
+        if request.isShare != isShare, let refusal = changeType(for: request, &turn) {
+            return turn.answer(id, .consumerHeartbeat(refusal))
+        }
         if let classic = membership.classic, let refusal = convert(classic, for: request, &turn) {
             return turn.answer(id, .consumerHeartbeat(refusal))
         }
         withConsumer(&turn) { group, turn in
             let answer = group.heartbeat(request, &turn)
             group.journal.hold(id, .consumerHeartbeat(request), .consumerHeartbeat(answer))
+        }
+    }
+
+    /// Handles a heartbeat of another type of group; an accepted join makes an unused one a share group.
+    private mutating func changeType(
+        for request: ConsumerHeartbeat, _ turn: inout Turn
+    ) -> ConsumerHeartbeat.Answer? {
+        guard request.isShare, let group = newShareGroup(&turn) else {
+            let type = isShare ? "share" : "consumer"
+            return .init(
+                error: .groupIDNotFound,
+                message: "\(id) is a \(type) group: use another group id, or delete the group")
+        }
+        do {
+            _ = try group.updatedMember(for: request, &turn)
+            membership = .consumer(group)
+            return nil
+        } catch {
+            return error.answer
         }
     }
 
@@ -145,10 +172,11 @@ struct Group: Sendable {
         return (membership.subscribedTopics ?? []).union(assigned ?? [])
     }
 
-    var overview: GroupOverview {
+    func overview(_ topics: GroupTopics) -> GroupOverview {
         var overview = membership.overview
         overview.subscribedTopics = subscribedTopics
         if isDead { overview.state = .dead }
+        overview.commits = shareCommits(topics)
         offsets.walk { overview.commits.append(GroupOverview.Commit(partition: $0, committed: $1)) }
         return overview
     }

@@ -3,13 +3,14 @@
 /// The members of a group, by the group's protocol.
 enum Membership: Sendable {
     case classic(ClassicGroup)
+    /// A group of the consumer protocol, or a share group.
     case consumer(ConsumerGroup)
 
     var classic: ClassicGroup? { if case .classic(let group) = self { group } else { nil } }
     var consumer: ConsumerGroup? { if case .consumer(let group) = self { group } else { nil } }
 
     /// Empty for a group that never had members.
-    var protocolType: String { classic?.protocolType ?? ConsumerGroup.protocolType }
+    var protocolType: String { classic?.protocolType ?? consumer?.protocolType ?? "" }
 
     /// Whether the group has no members, and no fact of a member is left to delete.
     var isVacant: Bool { emptySince != nil && consumer?.journal.isIdle != false }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Participation
 internal import Records
 
 /// The state that all groups share while an input is processed: time, effects, pending appends.
@@ -9,6 +10,7 @@ struct Turn: Sendable {
     var time = GroupTime(milliseconds: 0, wallTime: .init(milliseconds: 0))
     var generator: SplitMix64
     var effects: [GroupCore.Effect] = []
+    var tasks: [CoordinatorTask] = []
     /// Pending appends, in order.
     private(set) var appends: [PendingAppend] = []
     private var lastToken: UInt64 = 0
@@ -152,6 +154,7 @@ struct PendingAppend: Sendable {
         /// Offsets of a deleted topic.
         case topicDeletion(UInt128)
         case transactionEnd(TransactionEnd)
+        case shareState(RequestID, group: String, loaded: ShareState?)
     }
 
     /// The end of a transaction in a group.
@@ -184,7 +187,7 @@ struct PendingAppend: Sendable {
         switch purpose {
         case .assignments(let group, _), .emptiness(let group), .removal(let group),
             .expiry(let group, _), .commit(_, let group, _), .offsetDelete(_, let group, _),
-            .deletion(_, let group, _), .membership(let group):
+            .deletion(_, let group, _), .membership(let group), .shareState(_, let group, _):
             group
         case .replacement(let replacement): replacement.group
         case .topicDeletion: nil

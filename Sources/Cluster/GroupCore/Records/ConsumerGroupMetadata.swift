@@ -6,7 +6,7 @@ internal import Bytes
 ///
 /// ```
 /// at size field
-///  0    1 version = 2
+///  0    1 version: 2, or 3 for a share group
 ///  1    4 group epoch
 ///  5    4 assignment epoch
 ///  9    8 time at which the group epoch began (ms)
@@ -21,6 +21,7 @@ public struct ConsumerGroupMetadata: Sendable, Equatable {
     var assignor: Assignor
     /// The topics of the target assignment, and of partitions that members held at its time.
     var topics: [GroupTopic]
+    var isShare = false
 
     /// The bytes after the version.
     var encoded: [UInt8] {

@@ -11,11 +11,12 @@ internal import Records
 /// ```
 /// key    at size field
 ///         0    1 version = 1
-///         1    1 kind: 1 group, 2 offset, 4 pending offset, 5 member
+///         1    1 kind: 1 group, 2 offset, 4 pending offset, 5 member, 6 share state
 ///         2    … text group id
 ///              … offset: text topic, i32 partition
 ///              … pending offset: the same, then i64 producer id
 ///              … member: text member id
+///              … share state: u128 topic id, i32 partition
 ///
 /// group  at size field                        member  … text member id
 ///         0    1 version = 1                          … text instance id, may be missing
@@ -39,11 +40,13 @@ internal import Records
 /// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
-/// A group of version 2 is a ``ConsumerGroupMetadata``; the value of kind 5 is a
-/// ``ConsumerMemberMetadata``. A record without a value deletes its key.
+/// A group of version 2 or 3 is a ``ConsumerGroupMetadata``; the value of kind 5 is a
+/// ``ConsumerMemberMetadata``, that of kind 6 a version and a ``ShareState``. A record
+/// without a value deletes its key.
 extension GroupRecord {
     private static let version: UInt8 = 1
     private static let consumerGroupVersion: UInt8 = 2
+    private static let shareGroupVersion: UInt8 = 3
 
     /// The version, with room for most keys and offsets behind it.
     private static func begin() -> [UInt8] {
@@ -61,6 +64,9 @@ extension GroupRecord {
             bytes.append(5)
             bytes.appendText(group)
             bytes.appendText(id)
+        case .shareState(let group, let partition, _):
+            bytes.append(6)
+            ShareKey(group: group, partition).append(to: &bytes)
         case .group(let id, _), .consumerGroup(let id, _):
             bytes.append(1)
             bytes.appendText(id)
@@ -83,7 +89,10 @@ extension GroupRecord {
         case .group(_, let metadata): metadata.map(Self.encode)
         case .offset(_, _, let committed): committed.map(Self.encode)
         case .pending(_, _, _, let offset): offset.map(Self.encode)
-        case .consumerGroup(_, let metadata): [Self.consumerGroupVersion] + metadata.encoded
+        case .consumerGroup(_, let metadata):
+            [metadata.isShare ? Self.shareGroupVersion : Self.consumerGroupVersion]
+                + metadata.encoded
+        case .shareState(_, _, let state): state.map(Self.encode)
         case .consumerMember(_, _, let member): member.map { [Self.version] + $0.encoded }
         }
     }
@@ -100,6 +109,14 @@ extension GroupRecord {
             self = .consumerMember(group: group, id: id, member)
             return
         }
+        if key.starts(with: [Self.version, 6]) {
+            let key = try Self.decode(key, "the key", Self.shareKey)
+            let state = try value.map { bytes throws(GroupRecordError) in
+                try Self.decode(bytes, "the share state", ShareState.init(_:))
+            }
+            self = .shareState(group: key.group, key.partition, state)
+            return
+        }
         // Only these kinds have a known layout.
         if key.count >= 2, key[0] == Self.version, ![1, 2, 4].contains(key[1]) {
             throw .unknownKind(key[1])
@@ -112,9 +129,12 @@ extension GroupRecord {
             self = .pending(group: group, partition, producerID: producerID, offset)
             return
         }
-        if partition == nil, let value, value.first == Self.consumerGroupVersion {
-            let metadata = try Self.decode(
-                value, "the group", version: Self.consumerGroupVersion, ConsumerGroupMetadata.read)
+        if partition == nil, let value, let version = value.first,
+            version == Self.consumerGroupVersion || version == Self.shareGroupVersion
+        {
+            var metadata = try Self.decode(
+                value, "the group", version: version, ConsumerGroupMetadata.read)
+            metadata.isShare = version == Self.shareGroupVersion
             self = .consumerGroup(id: group, metadata)
             return
         }
@@ -154,6 +174,19 @@ extension GroupRecord {
     ) throws(ByteReader.Malformed) -> (group: String, id: String) {
         _ = try reader.integer(UInt8.self)
         return (try reader.requiredText(), try reader.requiredText())
+    }
+
+    private static func shareKey(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> ShareKey
+    {
+        _ = try reader.integer(UInt8.self)
+        return try ShareKey(&reader)
+    }
+
+    private static func encode(_ state: ShareState) -> [UInt8] {
+        var bytes = begin()
+        state.append(to: &bytes)
+        return bytes
     }
 
     /// Reads a key: the group, the partition of an offset, and the producer id of a pending one.

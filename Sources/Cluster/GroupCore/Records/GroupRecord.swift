@@ -15,6 +15,8 @@ public enum GroupRecord: Sendable, Equatable {
     case consumerGroup(id: String, ConsumerGroupMetadata)
     /// A member of such a group; `nil` if it was removed.
     case consumerMember(group: String, id: String, ConsumerMemberMetadata?)
+    /// A share group's state in a partition; `nil` if it was deleted.
+    case shareState(group: String, GroupPartition, ShareState?)
 
     var isPending: Bool { if case .pending = self { true } else { false } }
 }

@@ -49,6 +49,8 @@ public struct ConsumerHeartbeat: Sendable, Equatable {
     public var metadataVersion: UInt64 = 0
     /// The reply to ``Answer/patternToResolve``, from metadata no older than ``metadataVersion``.
     public var resolution: Resolution?
+    /// Whether the member belongs to a share group; it then has no instance id, pattern or partitions.
+    package var isShare = false
 
     public init(
         groupID: String, memberID: String, memberEpoch: Int32, instanceID: String? = nil,
@@ -130,7 +132,9 @@ extension ConsumerHeartbeat {
         }
         if (rebalanceTimeout ?? 0) < 0 { return "the rebalance timeout must not be negative" }
         guard isJoin else { return nil }
-        if rebalanceTimeout == nil { return "a joining member must send its rebalance timeout" }
+        if rebalanceTimeout == nil, !isShare {
+            return "a joining member must send its rebalance timeout"
+        }
         if topics == nil, pattern == nil { return "a joining member must send topics or a pattern" }
         return owned?.isEmpty == false ? "a joining member must not own partitions" : nil
     }

@@ -3,6 +3,8 @@
 /// Asks for groups of the consumer protocol, with their epochs and assignments.
 public struct DescribeConsumerGroups: Sendable, Equatable {
     public var groupIDs: [String]
+    /// Whether to find share groups instead.
+    package var isShare = false
 
     public init(groupIDs: [String]) { self.groupIDs = groupIDs }
 

@@ -55,6 +55,7 @@ public enum GroupRequest: Sendable, Equatable {
     case offsetDelete(OffsetDelete)
     case consumerHeartbeat(ConsumerHeartbeat)
     case describeConsumerGroups(DescribeConsumerGroups)
+    case shareState(ShareStateRequest)
 }
 
 /// An answer of the coordinator; its case is the request's.
@@ -71,6 +72,7 @@ public enum GroupResponse: Sendable, Equatable {
     case offsetDelete(OffsetDelete.Answer)
     case consumerHeartbeat(ConsumerHeartbeat.Answer)
     case describeConsumerGroups(DescribeConsumerGroups.Answer)
+    case shareState(ShareStateRequest.Answer)
 }
 
 /// An event of a group, for logs and counters.

@@ -25,6 +25,7 @@ extension GroupRequest {
             .describeConsumerGroups(
                 DescribeConsumerGroups.Answer(
                     groups: request.groupIDs.map { .init(groupID: $0, error: error) }))
+        case .shareState: .shareState(ShareStateRequest.Answer(error: error))
         case .listGroups: .listGroups(ListGroups.Answer(error: error, groups: []))
         case .deleteGroups(let request):
             .deleteGroups(DeleteGroups.Answer(errors: request.groupIDs.map { _ in error }))

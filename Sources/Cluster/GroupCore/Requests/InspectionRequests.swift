@@ -58,7 +58,12 @@ public struct ListGroups: Sendable, Equatable {
         public var protocolType: String
         public var state: GroupState
         public var memberCount: Int
+        /// For a share group the closest type, ``GroupType/consumer``; its protocol type is `share`.
         public var type = GroupType.classic
+        var isShare = false
+
+        /// The name of the type: `classic`, `consumer` or `share`.
+        package var typeName: String { isShare ? ConsumerGroup.shareType : type.rawValue }
     }
 
     /// The groups, sorted by id.
@@ -114,6 +119,8 @@ public struct GroupOverview: Sendable, Equatable {
     public struct Commit: Sendable, Equatable {
         public var partition: TopicPartition
         public var committed: CommittedOffset
+        /// The state in a share group, whose start offset counts as committed.
+        package var share: ShareState?
     }
 
     public var groupID: String
@@ -132,6 +139,7 @@ public struct GroupOverview: Sendable, Equatable {
     public var assignmentEpoch: Int32?
     /// The topics that consumers in the group are subscribed to.
     package var subscribedTopics: Set<String> = []
+    package var isShare = false
 }
 
 /// A partition by its topic's name.

@@ -113,6 +113,20 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
     case listConfigResources = 74
     /// Describes the partitions of topics, page by page.
     case describeTopicPartitions = 75
+    /// Joins, stays in or leaves a share group, and receives the assignment.
+    case shareGroupHeartbeat = 76
+    /// Describes share groups, with their members and assignments.
+    case shareGroupDescribe = 77
+    /// Acquires records for a member of a share group, and acknowledges earlier ones.
+    case shareFetch = 78
+    /// Accepts, releases or rejects acquired records, or renews their locks.
+    case shareAcknowledge = 79
+    /// Returns the start offsets and the lag of share groups.
+    case describeShareGroupOffsets = 90
+    /// Sets start offsets of an empty share group.
+    case alterShareGroupOffsets = 91
+    /// Deletes the state that an empty share group has for topics.
+    case deleteShareGroupOffsets = 92
 
     /// What Kafka's documentation calls it.
     public var name: String {
@@ -171,6 +185,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .consumerGroupDescribe: "ConsumerGroupDescribe"
         case .listConfigResources: "ListConfigResources"
         case .describeTopicPartitions: "DescribeTopicPartitions"
+        case .shareGroupHeartbeat: "ShareGroupHeartbeat"
+        case .shareGroupDescribe: "ShareGroupDescribe"
+        case .shareFetch: "ShareFetch"
+        case .shareAcknowledge: "ShareAcknowledge"
+        case .describeShareGroupOffsets: "DescribeShareGroupOffsets"
+        case .alterShareGroupOffsets: "AlterShareGroupOffsets"
+        case .deleteShareGroupOffsets: "DeleteShareGroupOffsets"
         }
     }
 
@@ -231,6 +252,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .consumerGroupDescribe: 0...1
         case .listConfigResources: 0...1
         case .describeTopicPartitions: 0...0
+        case .shareGroupHeartbeat: 1...1
+        case .shareGroupDescribe: 1...1
+        case .shareFetch: 1...2
+        case .shareAcknowledge: 1...2
+        case .describeShareGroupOffsets: 0...1
+        case .alterShareGroupOffsets: 0...0
+        case .deleteShareGroupOffsets: 0...0
         }
     }
 
@@ -291,6 +319,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .consumerGroupDescribe: 0
         case .listConfigResources: 0
         case .describeTopicPartitions: 0
+        case .shareGroupHeartbeat: 0
+        case .shareGroupDescribe: 0
+        case .shareFetch: 0
+        case .shareAcknowledge: 0
+        case .describeShareGroupOffsets: 0
+        case .alterShareGroupOffsets: 0
+        case .deleteShareGroupOffsets: 0
         }
     }
 
@@ -351,6 +386,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .consumerGroupDescribe: ConsumerGroupDescribeRequest.self
         case .listConfigResources: ListConfigResourcesRequest.self
         case .describeTopicPartitions: DescribeTopicPartitionsRequest.self
+        case .shareGroupHeartbeat: ShareGroupHeartbeatRequest.self
+        case .shareGroupDescribe: ShareGroupDescribeRequest.self
+        case .shareFetch: ShareFetchRequest.self
+        case .shareAcknowledge: ShareAcknowledgeRequest.self
+        case .describeShareGroupOffsets: DescribeShareGroupOffsetsRequest.self
+        case .alterShareGroupOffsets: AlterShareGroupOffsetsRequest.self
+        case .deleteShareGroupOffsets: DeleteShareGroupOffsetsRequest.self
         }
     }
 
@@ -411,6 +453,13 @@ public enum ApiKey: Int16, Sendable, CaseIterable {
         case .consumerGroupDescribe: ConsumerGroupDescribeResponse.self
         case .listConfigResources: ListConfigResourcesResponse.self
         case .describeTopicPartitions: DescribeTopicPartitionsResponse.self
+        case .shareGroupHeartbeat: ShareGroupHeartbeatResponse.self
+        case .shareGroupDescribe: ShareGroupDescribeResponse.self
+        case .shareFetch: ShareFetchResponse.self
+        case .shareAcknowledge: ShareAcknowledgeResponse.self
+        case .describeShareGroupOffsets: DescribeShareGroupOffsetsResponse.self
+        case .alterShareGroupOffsets: AlterShareGroupOffsetsResponse.self
+        case .deleteShareGroupOffsets: DeleteShareGroupOffsetsResponse.self
         }
     }
 }

@@ -104,5 +104,10 @@ extension KafkaErrorCode {
     public static let mismatchedEndpointType = Self(rawValue: 114)
     public static let unsupportedEndpointType = Self(rawValue: 115)
     public static let transactionAbortable = Self(rawValue: 120)
+    public static let invalidRecordState = Self(rawValue: 121)
+    public static let shareSessionNotFound = Self(rawValue: 122)
+    public static let invalidShareSessionEpoch = Self(rawValue: 123)
+    public static let fencedStateEpoch = Self(rawValue: 124)
     public static let invalidRegularExpression = Self(rawValue: 128)
+    public static let shareSessionLimitReached = Self(rawValue: 133)
 }

@@ -26,6 +26,8 @@ protocol EndpointRow {
 extension MetadataResponse.MetadataResponseBroker: EndpointRow {}
 extension ProduceResponse.NodeEndpoint: EndpointRow {}
 extension FetchResponse.NodeEndpoint: EndpointRow {}
+extension ShareFetchResponse.NodeEndpoint: EndpointRow {}
+extension ShareAcknowledgeResponse.NodeEndpoint: EndpointRow {}
 
 extension EndpointRow {
     /// The row for a server.

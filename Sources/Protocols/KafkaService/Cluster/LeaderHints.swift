@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import KafkaProtocol
 
@@ -43,6 +44,12 @@ struct LeaderHints {
         else { return nil }
         if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
         return Leader(id: endpoint.id, epoch: places.leaderEpoch)
+    }
+
+    /// Returns the leader of a partition of the topic with an id.
+    mutating func leader(of id: TopicID, _ number: Int32) -> Leader? {
+        // As above, a deleted or hidden topic has no leader.
+        (try? scope.topic(id: id, for: .describe)).flatMap { leader(of: $0.name, number) }
     }
 }
 

@@ -107,6 +107,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     var session: FetchSession?
     /// The fetches under way, by request id.
     var fetches: [UInt64: FetchCall] = [:]
+    /// Whether the connection may have share sessions.
+    var isSharing = false
     /// The join under way, which is cancelled when the connection closes.
     var joining: Task<Void, Never>?
 
@@ -192,6 +194,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         client = nil
         for fetch in fetches.values { fetch.cancel() }
         fetches = [:]
+        if isSharing { scope.closeShares(of: identity.id) }
         joining?.cancel()
         joining = nil
         for request in underWay { request.produce?.count(in: intake.budget) }
@@ -575,15 +578,20 @@ final class KafkaConnection: ChannelDuplexHandler {
         var fault: Fault
     }
 
-    /// Accepts no more requests, and closes once all fetch and produce requests are answered.
+    /// Accepts no more requests, and closes once all fetch, acknowledge and produce requests are answered.
     ///
     /// Fetches return the records found so far. Other requests are dropped, and clients retry them
     /// on another node.
     func drain() {
         guard !isDraining else { return }
         isDraining = true
-        for fetch in fetches.values { fetch.expire() }
+        expireFetches()
         closeIfDone()
+    }
+
+    private func expireFetches() {
+        for fetch in fetches.values { fetch.expire() }
+        if underWay.last?.key == .shareFetch { scope.interruptShares(of: identity.id) }
     }
 
     /// Ends the connection if the server is cut off: many clients would otherwise ask it for a leader
@@ -597,7 +605,9 @@ final class KafkaConnection: ChannelDuplexHandler {
 
     private func closeIfDone() {
         guard !isClosing, pieces.isEmpty, fetches.isEmpty,
-            underWay.allSatisfy({ $0.produce == nil })
+            underWay.allSatisfy({
+                $0.produce == nil && $0.key != .shareFetch && $0.key != .shareAcknowledge
+            })
         else { return }
         closeChannel()
     }
@@ -613,7 +623,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         }
         let now = registry.seconds
         // A waiting fetch must not return records from after the end of the session.
-        if login.hasEnded(at: now) { for fetch in fetches.values { fetch.expire() } }
+        if login.hasEnded(at: now) { expireFetches() }
         for request in underWay where now >= request.deadline { request.expire?() }
         guard waitsForQuota == 0 else { return }
         // The next check may come between the grant and `roomCame`.

@@ -40,6 +40,7 @@ extension KafkaConnection {
         // With version 2 producers raise their epoch after each transaction (KIP-890).
         add("transaction.version", upTo: 2, level: level >= ClusterState.transactionsLevel ? 2 : 0)
         add("group.version", upTo: 1, level: level >= ClusterState.consumerGroupsLevel ? 1 : 0)
+        add("share.version", upTo: 2, level: level >= ClusterState.shareGroupsLevel ? 2 : 0)
         guard level > 0 else { return }
         // The level never falls, so it orders the answers of different servers.
         response.finalizedFeaturesEpoch = Int64(level)

@@ -13,6 +13,13 @@ extension RequestHandlers {
     func consumerGroupDescribe(
         _ request: ConsumerGroupDescribeRequest, _ context: RequestContext
     ) async -> ConsumerGroupDescribeResponse {
+        await describe(request, isShare: false, context)
+    }
+
+    /// Describes groups of the consumer protocol, or share groups.
+    func describe(
+        _ request: ConsumerGroupDescribeRequest, isShare: Bool, _ context: RequestContext
+    ) async -> ConsumerGroupDescribeResponse {
         var response = ConsumerGroupDescribeResponse()
         // Deduplicate groups: repeats would inflate the response.
         var seen: Set<[UInt8]> = []
@@ -22,7 +29,7 @@ extension RequestHandlers {
             return response
         }
         let (coordinator, allowed, refused) = context.scope.groups(for: .describe, on: ids)
-        for group in await coordinator.describeConsumerGroups(allowed) {
+        for group in await coordinator.describeConsumerGroups(allowed, isShare: isShare) {
             var row = DescribedGroup(group, in: context.scope)
             if request.includeAuthorizedOperations, row.errorCode == .none {
                 row.authorizedOperations = context.scope.operations(onGroup: group.groupID)
@@ -46,7 +53,7 @@ extension ConsumerGroupDescribeResponse.DescribedGroup {
     fileprivate init(_ group: DescribeConsumerGroups.Group, in scope: RequestScope) {
         self.init(group.groupID, KafkaErrorCode(group.error))
         if group.error == .groupIDNotFound {
-            errorMessage = "the group does not exist, or uses the classic protocol"
+            errorMessage = "the group does not exist, or uses another protocol"
         }
         guard group.error == nil else { return }
         let assigned: [TopicAssignment] = group.members.flatMap { $0.assignment + $0.target }

@@ -11,22 +11,9 @@ extension RequestHandlers {
         _ request: ConsumerGroupHeartbeatRequest, _ context: RequestContext
     ) async -> ConsumerGroupHeartbeatResponse {
         var response = ConsumerGroupHeartbeatResponse()
-        let answer: ConsumerHeartbeat.Answer
-        do throws(Refusal) {
-            answer = try await submit(request, context)
-        } catch {
-            response.errorCode = error.code
-            response.errorMessage = error.message
-            note(error, of: request.groupId, context)
-            return response
-        }
-        guard answer.error == nil else {
-            let code = KafkaErrorCode(answer.error)
-            response.errorCode = code
-            // A refusal truncates messages that quote long input.
-            response.errorMessage = answer.errorMessage.map { Refusal(code, $0).message }
-            return response
-        }
+        let (answer, code) = await submit(ConsumerHeartbeat(request, context), context)
+        (response.errorCode, response.errorMessage) = (code, answer.errorMessage)
+        guard code == .none else { return response }
         response.memberId = answer.memberID
         response.memberEpoch = answer.memberEpoch
         response.heartbeatIntervalMs = Int32(clamping: answer.heartbeatInterval)
@@ -36,24 +23,36 @@ extension RequestHandlers {
         return response
     }
 
-    private func submit(
-        _ request: ConsumerGroupHeartbeatRequest, _ context: RequestContext
-    ) async throws(Refusal) -> ConsumerHeartbeat.Answer {
+    /// Passes the heartbeat of a consumer or of a share consumer to its coordinator.
+    func submit(
+        _ heartbeat: ConsumerHeartbeat, _ context: RequestContext
+    ) async -> (answer: ConsumerHeartbeat.Answer, code: KafkaErrorCode) {
         // From version 1 on, clients generate their member ids (KIP-1082).
-        guard context.apiVersion == 0 || !request.memberId.isEmpty else {
-            throw Refusal(.invalidRequest, "the member id must not be empty")
-        }
-        do throws(HeartbeatRefusal) {
-            return try await context.scope.consumerHeartbeat(ConsumerHeartbeat(request, context))
-        } catch {
-            var refusal = Refusal(error.fault)
-            switch error.reason {
-            case .groupAccess: refusal.code = .groupAuthorizationFailed
-            case .topicAccess: refusal.code = .topicAuthorizationFailed
-            case .featureLevel: refusal.code = .unsupportedVersion
-            case .pattern: refusal.code = .invalidRegularExpression
+        var refusal = Refusal(.invalidRequest, "the member id must not be empty")
+        if context.apiVersion == 0 || !heartbeat.memberID.isEmpty {
+            do throws(HeartbeatRefusal) {
+                var answer = try await context.scope.consumerHeartbeat(heartbeat)
+                let code = KafkaErrorCode(answer.error)
+                // A refusal truncates messages that quote long input.
+                answer.errorMessage = answer.errorMessage.map { Refusal(code, $0).message }
+                return (answer, code)
+            } catch {
+                refusal = Refusal(error)
             }
-            throw refusal
+        }
+        note(refusal, of: heartbeat.groupID, context)
+        return (ConsumerHeartbeat.Answer(error: nil, message: refusal.message), refusal.code)
+    }
+}
+
+extension Refusal {
+    init(_ refusal: HeartbeatRefusal) {
+        self.init(refusal.fault)
+        switch refusal.reason {
+        case .groupAccess: code = .groupAuthorizationFailed
+        case .topicAccess: code = .topicAuthorizationFailed
+        case .featureLevel: code = .unsupportedVersion
+        case .pattern: code = .invalidRegularExpression
         }
     }
 }

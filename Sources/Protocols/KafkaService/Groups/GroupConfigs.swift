@@ -19,11 +19,11 @@ extension RequestHandlers {
             guard let key = GroupConfigKey(rawValue: setting.name) else { return nil }
             let own = ConfigEntry.Synonym(name: setting.name, value: setting.value, source: .group)
             let fallback = ConfigEntry.Synonym(
-                name: "group.\(setting.name)", value: "\(scope.groupDefault(key))", source: .default
+                name: "group.\(setting.name)", value: scope.groupDefault(key), source: .default
             )
             return ConfigEntry(
                 name: setting.name, value: setting.value, source: setting.isSet ? .group : .default,
-                kind: .int, isReadOnly: false, documentation: key.documentation,
+                kind: key.kafkaType, isReadOnly: false, documentation: key.documentation,
                 synonyms: setting.isSet ? [own, fallback] : [fallback])
         }
     }

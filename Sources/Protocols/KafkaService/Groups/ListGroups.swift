@@ -20,7 +20,7 @@ extension RequestHandlers {
             row.groupId = group.groupID
             row.protocolType = group.protocolType
             row.groupState = group.state.rawValue
-            row.groupType = group.type.rawValue
+            row.groupType = group.typeName
             return row
         }
         return response

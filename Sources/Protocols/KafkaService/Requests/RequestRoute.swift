@@ -58,6 +58,13 @@ struct RequestRoute: Sendable {
         case .listGroups: task { $0.listGroups }
         case .deleteGroups: task { $0.deleteGroups }
         case .offsetDelete: task { $0.offsetDelete }
+        case .shareGroupHeartbeat: task(bytesMax: 1 << 20) { $0.shareGroupHeartbeat }
+        case .shareGroupDescribe: task(bytesMax: 1 << 20) { $0.shareGroupDescribe }
+        case .shareFetch: share { $0.shareFetch }
+        case .shareAcknowledge: share { $0.shareAcknowledge }
+        case .describeShareGroupOffsets: task(bytesMax: 1 << 20) { $0.describeShareGroupOffsets }
+        case .alterShareGroupOffsets: task(bytesMax: 1 << 20) { $0.alterShareGroupOffsets }
+        case .deleteShareGroupOffsets: task(bytesMax: 1 << 20) { $0.deleteShareGroupOffsets }
 
         case .createTopics: task { $0.createTopics }
         case .deleteTopics: task { $0.deleteTopics }
@@ -137,6 +144,18 @@ struct RequestRoute: Sendable {
                 }
                 answer.send(response, key, context.apiVersion)
             }
+        }
+    }
+
+    /// A request of a share session.
+    private static func share<Request: KafkaMessage>(
+        _ handler:
+            @escaping @Sendable (KafkaConnection) -> (Request, RequestContext, Answer) -> Void
+    ) -> Self {
+        Self(bytesMax: 1 << 20) {
+            connection, reader, _, _, context, answer throws(KafkaDecodingError) in
+            handler(connection)(
+                try Request(from: &reader, version: context.apiVersion), context, answer)
         }
     }
 

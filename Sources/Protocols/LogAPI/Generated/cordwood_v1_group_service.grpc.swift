@@ -193,13 +193,14 @@ extension Cordwood_V1_GroupService {
     /// > Source IDL Documentation:
     /// >
     /// > Manages consumer groups, and serves their members. Members that join here use the consumer
-    /// > protocol of KIP-848, and can share a group with Kafka clients.
+    /// > protocol of KIP-848, and can share a group with Kafka clients. Share groups (KIP-932) are managed
+    /// > here too, but only Kafka clients can join them.
     public protocol StreamingServiceProtocol: GRPCCore.RegistrableRPCService {
         /// Handle the "ListGroups" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists consumer groups, sorted by name.
+        /// > Lists consumer groups and share groups, sorted by name.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_ListGroupsRequest` messages.
@@ -253,7 +254,8 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+        /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+        /// > must have no members, and takes only whole topics.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_DeleteOffsetsRequest` messages.
@@ -389,13 +391,14 @@ extension Cordwood_V1_GroupService {
     /// > Source IDL Documentation:
     /// >
     /// > Manages consumer groups, and serves their members. Members that join here use the consumer
-    /// > protocol of KIP-848, and can share a group with Kafka clients.
+    /// > protocol of KIP-848, and can share a group with Kafka clients. Share groups (KIP-932) are managed
+    /// > here too, but only Kafka clients can join them.
     public protocol ServiceProtocol: Cordwood_V1_GroupService.StreamingServiceProtocol {
         /// Handle the "ListGroups" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists consumer groups, sorted by name.
+        /// > Lists consumer groups and share groups, sorted by name.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ListGroupsRequest` message.
@@ -449,7 +452,8 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+        /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+        /// > must have no members, and takes only whole topics.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_DeleteOffsetsRequest` message.
@@ -583,13 +587,14 @@ extension Cordwood_V1_GroupService {
     /// > Source IDL Documentation:
     /// >
     /// > Manages consumer groups, and serves their members. Members that join here use the consumer
-    /// > protocol of KIP-848, and can share a group with Kafka clients.
+    /// > protocol of KIP-848, and can share a group with Kafka clients. Share groups (KIP-932) are managed
+    /// > here too, but only Kafka clients can join them.
     public protocol SimpleServiceProtocol: Cordwood_V1_GroupService.ServiceProtocol {
         /// Handle the "ListGroups" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists consumer groups, sorted by name.
+        /// > Lists consumer groups and share groups, sorted by name.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_ListGroupsRequest` message.
@@ -643,7 +648,8 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+        /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+        /// > must have no members, and takes only whole topics.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_DeleteOffsetsRequest` message.
@@ -1140,13 +1146,14 @@ extension Cordwood_V1_GroupService {
     /// > Source IDL Documentation:
     /// >
     /// > Manages consumer groups, and serves their members. Members that join here use the consumer
-    /// > protocol of KIP-848, and can share a group with Kafka clients.
+    /// > protocol of KIP-848, and can share a group with Kafka clients. Share groups (KIP-932) are managed
+    /// > here too, but only Kafka clients can join them.
     public protocol ClientProtocol: Sendable {
         /// Call the "ListGroups" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists consumer groups, sorted by name.
+        /// > Lists consumer groups and share groups, sorted by name.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ListGroupsRequest` message.
@@ -1215,7 +1222,8 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+        /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+        /// > must have no members, and takes only whole topics.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_DeleteOffsetsRequest` message.
@@ -1384,7 +1392,8 @@ extension Cordwood_V1_GroupService {
     /// > Source IDL Documentation:
     /// >
     /// > Manages consumer groups, and serves their members. Members that join here use the consumer
-    /// > protocol of KIP-848, and can share a group with Kafka clients.
+    /// > protocol of KIP-848, and can share a group with Kafka clients. Share groups (KIP-932) are managed
+    /// > here too, but only Kafka clients can join them.
     public struct Client<Transport>: ClientProtocol where Transport: GRPCCore.ClientTransport {
         private let client: GRPCCore.GRPCClient<Transport>
 
@@ -1400,7 +1409,7 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Lists consumer groups, sorted by name.
+        /// > Lists consumer groups and share groups, sorted by name.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ListGroupsRequest` message.
@@ -1502,7 +1511,8 @@ extension Cordwood_V1_GroupService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+        /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+        /// > must have no members, and takes only whole topics.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_DeleteOffsetsRequest` message.
@@ -1745,7 +1755,7 @@ extension Cordwood_V1_GroupService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Lists consumer groups, sorted by name.
+    /// > Lists consumer groups and share groups, sorted by name.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_ListGroupsRequest` message.
@@ -1832,7 +1842,8 @@ extension Cordwood_V1_GroupService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+    /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+    /// > must have no members, and takes only whole topics.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_DeleteOffsetsRequest` message.
@@ -2039,7 +2050,7 @@ extension Cordwood_V1_GroupService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Lists consumer groups, sorted by name.
+    /// > Lists consumer groups and share groups, sorted by name.
     ///
     /// - Parameters:
     ///   - message: request message to send.
@@ -2138,7 +2149,8 @@ extension Cordwood_V1_GroupService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Deletes committed offsets. No member of the group may be subscribed to the topics.
+    /// > Deletes committed offsets. No member of the group may be subscribed to the topics. A share group
+    /// > must have no members, and takes only whole topics.
     ///
     /// - Parameters:
     ///   - message: request message to send.

@@ -22,7 +22,7 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
-/// A consumer group.
+/// A consumer group or a share group.
 public nonisolated struct Cordwood_V1_Group: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -52,8 +52,8 @@ public nonisolated struct Cordwood_V1_Group: Sendable {
   /// Clears the value of `coordinator`. Subsequent reads from it will return its default value.
   public mutating func clearCoordinator() {self._coordinator = nil}
 
-  /// The rebalance protocol: "classic" or "consumer" (KIP-848). Empty from an earlier release, which
-  /// has only classic groups.
+  /// The group protocol: "classic", "consumer" (KIP-848) or "share" (KIP-932). Empty from an earlier
+  /// release, which has only classic groups.
   public var type: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -122,7 +122,8 @@ public nonisolated struct Cordwood_V1_GroupMember: Sendable {
   /// in a classic group.
   public var targetAssignment: [Cordwood_V1_TopicPartition] = []
 
-  /// The member's protocol: "classic" or "consumer". A group of the type "consumer" can have both.
+  /// The member's protocol: "classic", "consumer" or "share". A group of the type "consumer" can have
+  /// classic members too.
   public var type: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -218,6 +219,17 @@ public nonisolated struct Cordwood_V1_GroupOffset: Sendable {
   /// The id of the member to which the partition is assigned. Empty if there is none.
   public var memberID: String = String()
 
+  /// Present in a share group. `committed_offset` is then the start offset, before which all records
+  /// are finished, and there is no commit time and no member id.
+  public var share: Cordwood_V1_ShareCounts {
+    get {_share ?? Cordwood_V1_ShareCounts()}
+    set {_share = newValue}
+  }
+  /// Returns true if `share` has been explicitly set.
+  public var hasShare: Bool {self._share != nil}
+  /// Clears the value of `share`. Subsequent reads from it will return its default value.
+  public mutating func clearShare() {self._share = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -229,6 +241,33 @@ public nonisolated struct Cordwood_V1_GroupOffset: Sendable {
   fileprivate var _highWatermark: Int64? = nil
   fileprivate var _lagRecords: Int64? = nil
   fileprivate var _lagMs: Int64? = nil
+  fileprivate var _share: Cordwood_V1_ShareCounts? = nil
+}
+
+/// The numbers of records of a share group in one partition. They are up to a second old.
+public nonisolated struct Cordwood_V1_ShareCounts: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Records that were delivered and are not finished.
+  public var inFlight: Int64 = 0
+
+  /// Records in flight that wait for their dead letters to be written.
+  public var pendingDeadLetters: Int64 = 0
+
+  /// Records that members have rejected so far.
+  public var rejected: Int64 = 0
+
+  /// Records that have reached the delivery limit so far.
+  public var exhausted: Int64 = 0
+
+  /// Records whose dead letters were written so far.
+  public var deadLetters: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 /// The groups to list.
@@ -360,7 +399,7 @@ public nonisolated struct Cordwood_V1_ResetOffsetsRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The name of the group. An unknown group is created if `topics` is not empty.
+  /// The name of the group. An unknown group is created as a consumer group if `topics` is not empty.
   public var group: String = String()
 
   /// The partitions to reset. Empty means all partitions with a committed offset.
@@ -991,7 +1030,7 @@ nonisolated extension Cordwood_V1_GroupMember: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension Cordwood_V1_GroupOffset: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".GroupOffset"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{3}committed_offset\0\u{1}metadata\0\u{3}commit_time_ms\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}lag_records\0\u{3}lag_ms\0\u{3}member_id\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{3}committed_offset\0\u{1}metadata\0\u{3}commit_time_ms\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}lag_records\0\u{3}lag_ms\0\u{3}member_id\0\u{1}share\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1008,6 +1047,7 @@ nonisolated extension Cordwood_V1_GroupOffset: SwiftProtobuf.Message, SwiftProto
       case 7: try { try decoder.decodeSingularInt64Field(value: &self._lagRecords) }()
       case 8: try { try decoder.decodeSingularInt64Field(value: &self._lagMs) }()
       case 9: try { try decoder.decodeSingularStringField(value: &self.memberID) }()
+      case 10: try { try decoder.decodeSingularMessageField(value: &self._share) }()
       default: break
       }
     }
@@ -1045,6 +1085,9 @@ nonisolated extension Cordwood_V1_GroupOffset: SwiftProtobuf.Message, SwiftProto
     if !self.memberID.isEmpty {
       try visitor.visitSingularStringField(value: self.memberID, fieldNumber: 9)
     }
+    try { if let v = self._share {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1058,6 +1101,57 @@ nonisolated extension Cordwood_V1_GroupOffset: SwiftProtobuf.Message, SwiftProto
     if lhs._lagRecords != rhs._lagRecords {return false}
     if lhs._lagMs != rhs._lagMs {return false}
     if lhs.memberID != rhs.memberID {return false}
+    if lhs._share != rhs._share {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ShareCounts: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ShareCounts"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}in_flight\0\u{3}pending_dead_letters\0\u{1}rejected\0\u{1}exhausted\0\u{3}dead_letters\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.inFlight) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.pendingDeadLetters) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.rejected) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.exhausted) }()
+      case 5: try { try decoder.decodeSingularInt64Field(value: &self.deadLetters) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.inFlight != 0 {
+      try visitor.visitSingularInt64Field(value: self.inFlight, fieldNumber: 1)
+    }
+    if self.pendingDeadLetters != 0 {
+      try visitor.visitSingularInt64Field(value: self.pendingDeadLetters, fieldNumber: 2)
+    }
+    if self.rejected != 0 {
+      try visitor.visitSingularInt64Field(value: self.rejected, fieldNumber: 3)
+    }
+    if self.exhausted != 0 {
+      try visitor.visitSingularInt64Field(value: self.exhausted, fieldNumber: 4)
+    }
+    if self.deadLetters != 0 {
+      try visitor.visitSingularInt64Field(value: self.deadLetters, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ShareCounts, rhs: Cordwood_V1_ShareCounts) -> Bool {
+    if lhs.inFlight != rhs.inFlight {return false}
+    if lhs.pendingDeadLetters != rhs.pendingDeadLetters {return false}
+    if lhs.rejected != rhs.rejected {return false}
+    if lhs.exhausted != rhs.exhausted {return false}
+    if lhs.deadLetters != rhs.deadLetters {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

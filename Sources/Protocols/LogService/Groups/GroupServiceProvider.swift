@@ -2,6 +2,7 @@
 
 internal import AccessCore
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Faults
 internal import GRPCCore
 internal import GroupCore
@@ -202,13 +203,24 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         guard !named.isEmpty else {
             throw Fault(.invalidArgument, "at least one topic is required")
         }
-        let committed = try await groups.describeGroup(request.group).offsets
-        let chosen = committed.filter { offset in
+        let group = try await groups.describeGroup(request.group)
+        let chosen = group.offsets.filter { offset in
             named.contains {
                 $0.topic == offset.topic && $0.partitions?.contains(offset.partition) != false
             }
         }
-        try await groups.forget(chosen, of: request.group)
+        if group.type == "share" {
+            guard named.allSatisfy({ $0.partitions == nil }) else {
+                throw Fault(
+                    .invalidArgument,
+                    "\(group.id) is a share group, whose offsets are deleted only for whole topics",
+                    hint: "Omit the partitions, or reset them instead.")
+            }
+            let ids = try named.map { try scope.topic($0.topic, for: .read).topicID.number }
+            try await groups.forgetShares(in: Set(ids), of: request.group)
+        } else {
+            try await groups.forget(chosen, of: request.group)
+        }
         var response = Cordwood_V1_DeleteOffsetsResponse()
         response.deleted = chosen.map { Cordwood_V1_TopicPartition($0.topic, $0.partition) }
         return response
@@ -310,6 +322,17 @@ extension GroupCoordinator {
         return resets.sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
     }
 
+    /// Deletes the state of a share group in topics.
+    fileprivate func forgetShares(in topicIDs: Set<UInt128>, of group: String) async throws(Fault) {
+        let request = ShareStateRequest(groupID: group, .delete(topicIDs: topicIDs))
+        switch await changeShares(request).error {
+        case nil: return
+        case .groupIDNotFound: throw Fault(.groupNotFound, "group \(group) does not exist")
+        case .nonEmptyGroup: throw Fault(.groupNotEmpty, "group \(group) has active members")
+        case let error?: throw Fault(error, forMemberOf: group)
+        }
+    }
+
     /// Deletes committed offsets.
     fileprivate func forget(
         _ offsets: [GroupOffsetDescription], of group: String
@@ -378,6 +401,13 @@ extension Cordwood_V1_GroupOffset {
         if let lag = offset.lag { lagRecords = lag }
         if let lag = offset.lagMilliseconds { lagMs = lag }
         memberID = offset.memberID ?? ""
+        guard let state = offset.share else { return }
+        clearCommitTimeMs()
+        share.inFlight = Int64(state.inFlightCount)
+        share.pendingDeadLetters = Int64(state.archivingCount)
+        share.rejected = Int64(clamping: state.counts.rejected)
+        share.exhausted = Int64(clamping: state.counts.exhausted)
+        share.deadLetters = Int64(clamping: state.counts.deadLetters)
     }
 }
 

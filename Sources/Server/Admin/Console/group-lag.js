@@ -8,7 +8,9 @@ import { part } from "./dom.js";
  * @typedef {{topic: string, partition: number}} TopicPartition
  * @typedef {{name: string, state: string, type: string, member_count: number,
  *   coordinator?: {node_id: string}}} Group
- * @typedef {{partition: TopicPartition, member_id: string, committed_offset?: number,
+ * @typedef {{in_flight: number, pending_dead_letters: number, rejected: number, exhausted: number,
+ *   dead_letters: number}} ShareCounts
+ * @typedef {{partition: TopicPartition, member_id: string, committed_offset?: number, share?: ShareCounts,
  *   log_start_offset?: number, high_watermark?: number, lag_records?: number, lag_ms?: number}} GroupOffset
  * @typedef {{id: string, instance_id?: string, client_id: string, client_host: string, type: string,
  *   epoch?: number, assignment: TopicPartition[], target_assignment: TopicPartition[]}} Member
@@ -35,6 +37,13 @@ export async function listGroups(describe, signal) {
   }
   return { groups, descriptions };
 }
+
+/**
+ * The sum of a count over the partitions of a share group.
+ * @param {GroupOffset[] | undefined} offsets
+ * @param {keyof ShareCounts} name
+ */
+export const shareTotal = (offsets, name) => offsets?.reduce((sum, { share }) => sum + (share?.[name] ?? 0), 0);
 
 /**
  * The total lag in records, and the age of the oldest of them. Both are NaN if no partition has a lag.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One consumer group: its epochs, members, assignments, offsets and settings.
+// One consumer group or share group: its epochs, members, assignments, offsets and settings.
 
 import { ask, follow } from "./api.js";
 import { TimeChart } from "./charts.js";
@@ -7,7 +7,7 @@ import { DataTable, link, showFacts } from "./data-table.js";
 import { confirmAction, h, Part, part, say, tabs } from "./dom.js";
 import { live, Track, watch } from "./figures.js";
 import { commas, count, number, span } from "./format.js";
-import { totalLag } from "./group-lag.js";
+import { shareTotal, totalLag } from "./group-lag.js";
 import { resetOffsets } from "./reset-offsets.js";
 import { settings } from "./settings.js";
 
@@ -15,6 +15,7 @@ import { settings } from "./settings.js";
  * @typedef {import("./group-lag.js").Description} Description
  * @typedef {import("./group-lag.js").GroupOffset} GroupOffset
  * @typedef {import("./group-lag.js").Member} Member
+ * @typedef {import("./settings.js").Setting} Setting
  */
 
 /**
@@ -81,11 +82,47 @@ const OFFSET_COLUMNS = [
   ["Member", ({ member }) => (member ? memberName(member) : "–"), "extra"],
 ];
 
+/** @type {typeof OFFSET_COLUMNS} */
+const SHARE_COLUMNS = [
+  ...OFFSET_COLUMNS.slice(0, 2),
+  ["Start offset", (offset) => count(offset.committed_offset), "number extra"],
+  ...OFFSET_COLUMNS.slice(3, 6),
+  ["In flight", ({ share }) => count(share?.in_flight), "number"],
+  ["Rejected", ({ share }) => count(share?.rejected), "number extra"],
+  ["Exhausted", ({ share }) => count(share?.exhausted), "number extra"],
+  ["Dead letters", ({ share }) => count(share?.dead_letters), "number extra"],
+];
+
+/** @param {GroupOffset[]} offsets */
+const shareFacts = (offsets) => ({
+  "In flight": count(shareTotal(offsets, "in_flight")),
+  "Dead letters": count(shareTotal(offsets, "dead_letters")),
+  "Pending dead letters": count(shareTotal(offsets, "pending_dead_letters")),
+});
+
+/**
+ * A section that links to the dead-letter topic of a share group.
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @returns {HTMLElement}
+ */
+function deadLetterTopic(name, signal) {
+  const content = new Part("Dead-letter topic"), anchor = h("a");
+  content.body.append(anchor);
+  follow(content, 15, signal, `groups/${part(name)}/settings`, (/** @type {{settings: Setting[]}} */ response) => {
+    const topic = response.settings.find((each) => each.name === "errors.deadletterqueue.topic.name")?.value ?? "";
+    content.say(`Rejected and exhausted records ${topic ? "get a dead letter in:" : "are only counted."}`);
+    say(anchor, topic);
+    Object.assign(anchor, { href: `#/topics/${part(topic)}/messages`, hidden: !topic });
+  });
+  return content.node;
+}
+
 /** @param {Description} description */
 const facts = ({ group, protocol, generation, assignment_epoch: epoch }) => ({
   Type: group.type || "classic",
   State: group.state,
-  [group.type === "consumer" ? "Group epoch" : "Generation"]: count(generation),
+  [["consumer", "share"].includes(group.type) ? "Group epoch" : "Generation"]: count(generation),
   "Assignment epoch": epoch === undefined ? undefined : count(epoch),
   Assignor: protocol || undefined,
   Coordinator: group.coordinator?.node_id,
@@ -117,6 +154,9 @@ function details(view, name, signal, topics) {
   const members = new Part("Members"), offsets = new Part("Offsets"), lag = new Part("Consumer lag");
   const memberTable = new DataTable("Members", ({ id }) => id, MEMBER_COLUMNS);
   const offsetTable = new DataTable("Offsets", ({ partition }) => JSON.stringify(partition), OFFSET_COLUMNS);
+  const shareTable = new DataTable("Start offsets", offsetTable.key, SHARE_COLUMNS);
+  /** @type {HTMLElement | undefined} */
+  let deadLetters;
   members.body.append(memberTable.node);
   offsets.body.append(offsetTable.node);
   lag.body.append(lagChart(name, signal));
@@ -124,14 +164,21 @@ function details(view, name, signal, topics) {
   view.append(content.node);
   return follow(content, 3, signal, `groups/${part(name)}`, (/** @type {Description} */ description) => {
     content.say("");
-    showFacts(summary, facts(description));
+    const isShare = description.group.type === "share";
+    if (isShare && !deadLetters) {
+      offsets.body.append(shareTable.node);
+      offsets.node.after(deadLetters = deadLetterTopic(name, signal));
+    }
+    if (deadLetters) deadLetters.hidden = !isShare;
+    showFacts(summary, { ...facts(description), ...(isShare && shareFacts(description.offsets)) });
     const byID = new Map(description.members.map((member) => [member.id, member]));
     memberTable.node.classList.toggle("classic", description.group.type !== "consumer");
     memberTable.show(description.members);
     members.say(byID.size ? `${number(byID.size, "member")}.` : "No active members.");
     const rows = description.offsets.map((offset) => ({ ...offset, member: byID.get(offset.member_id) }));
-    offsetTable.show(rows);
-    offsets.say(rows.length ? `${number(rows.length, "partition")}.` : "No committed offsets.");
+    offsetTable.show(isShare ? [] : rows);
+    shareTable.show(isShare ? rows : []);
+    offsets.say(rows.length ? `${number(rows.length, "partition")}.` : `No ${isShare ? "start" : "committed"} offsets.`);
     const { lag_records: records } = totalLag(rows);
     lag.say(records >= 0 ? `Total lag: ${number(records, "record")}.` : "Total lag: unknown.");
     for (const { partition } of rows) topics.add(partition.topic);

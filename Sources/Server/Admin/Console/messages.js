@@ -152,7 +152,17 @@ class Messages {
       this.changeFrom(true);
       if (this.query.has("live")) await this.follow();
       else await this.load();
+      if (this.query.has("exact") && this.reader) this.requireRecord(wanted, this.query.get("offset"));
     });
+  }
+
+  /** Keeps a later record from passing for a linked one that is gone. */
+  requireRecord(partition, offset) {
+    const { chosen } = this.list;
+    if (String(chosen?.partition) === partition && String(chosen?.offset) === offset) return;
+    this.list.select(null);
+    const message = `partition ${partition} has no record at offset ${offset}.`;
+    this.trouble.replaceChildren(complaint({ title: "Not found:", message }));
   }
 
   changeFrom(isOpening = false) {

@@ -118,6 +118,17 @@ function reading(label, base64, absent, decoded) {
   );
 }
 
+/** A link from a dead letter to its source record. Any producer can write these headers, so they are checked. */
+function sourceLink({ headers }) {
+  const [topic, partition, offset] = ["topic", "partition", "offset"].map((field) =>
+    text(decode(headers.findLast(({ name }) => name === `__dlq.errors.${field}`)?.value ?? "")) ?? ""
+  );
+  const areNumbers = [partition, offset].every((digits) => /^(0|[1-9]\d{0,14})$/.test(digits));
+  if (!areNumbers || !/^(?!\.\.?$)[\w.-]{1,249}$/.test(topic)) return "";
+  const href = `#/topics/${topic}/messages?partition=${partition}&offset=${offset}&exact=1`;
+  return h("p.words", "Dead letter of ", h("a", { href }, `${topic}, partition ${partition}, offset ${offset}`));
+}
+
 /** All that a record has. */
 export function details(record, close) {
   const headers = record.headers.map(({ name, value }) => {
@@ -136,6 +147,7 @@ export function details(record, close) {
       `Partition ${record.partition}, `,
       record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
+    sourceLink(record),
     reading(
       "Value",
       record.value,

@@ -109,6 +109,7 @@ export function resetOffsets(group, topics, onReset) {
     `Reset offsets of ${group}`,
     [
       h("p.words", "Stop the group's consumers first. The preview changes nothing."),
+      h("p.words", "A share group forgets its records in flight and their pending dead letters."),
       form.node,
       h("p", h("button", { onclick: preview }, "Preview")),
       result,

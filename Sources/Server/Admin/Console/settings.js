@@ -15,6 +15,18 @@ const DESCRIPTIONS = {
   ...TOPIC_DESCRIPTIONS,
   "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
   "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
+  "errors.deadletterqueue.copy.record.enable": "Whether a dead letter has the key and the value of its record.",
+  "errors.deadletterqueue.topic.name": "The topic that gets a dead letter for each rejected or exhausted record.",
+  "share.auto.offset.reset": "Where a share group begins in a partition: latest, earliest or by_duration:PT1H.",
+  "share.delivery.count.limit": "Maximum number of deliveries of a record.",
+  "share.heartbeat.interval.ms": "Heartbeat interval of share consumers.",
+  "share.isolation.level": "With read_committed, records of open and aborted transactions are not delivered.",
+  "share.partition.max.record.locks": "Maximum number of records in flight in each partition.",
+  "share.record.lock.duration.ms": "Time after which an unacknowledged record is released.",
+  "share.renew.acknowledge.enable": "Whether share consumers may renew their locks.",
+  "share.retry.backoff.max.ms": "Longest wait between two deliveries of a record.",
+  "share.retry.backoff.ms": "Wait before the second delivery of a record; doubled for each further one.",
+  "share.session.timeout.ms": "Time without a heartbeat after which a share consumer is removed.",
 };
 
 /**

@@ -769,7 +769,7 @@ export function clients(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/console.css", contentType: "text/css; charset=utf-8",
-            etag: #""baa5fdc885fd10f5""#,
+            etag: #""1f7f56babdec03c9""#,
             content: #"""
 /* SPDX-License-Identifier: Apache-2.0 */
 
@@ -933,7 +933,10 @@ tbody th a { font-weight: 560; }
 .number { text-align: right; width: 116px; }
 td.number { white-space: nowrap; }
 td small, th small { display: block; }
-.restricted .traffic, .classic .consumer-only { display: none; }
+.restricted .traffic, .classic .consumer-only, table:not(.shares) .share-only { display: none; }
+table.shares { table-layout: auto; }
+table.shares td { white-space: nowrap; }
+table.shares .picture { width: 12%; }
 .data { position: relative; overflow: auto; }
 /* A long table scrolls by itself, so that the sections below it stay within reach. */
 .part:not(.page) > .body > .data { max-height: 620px; }
@@ -2054,7 +2057,7 @@ export function integer(label, text) {
 """#),
         ConsoleFile(
             path: "/console/group-lag.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""a4e5e4db5aa13361""#,
+            etag: #""7f6eba5976ed5f57""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Lists consumer groups and their lag. Unlike the servers' figures, this needs no permission on the cluster.
@@ -2066,7 +2069,9 @@ import { part } from "./dom.js";
  * @typedef {{topic: string, partition: number}} TopicPartition
  * @typedef {{name: string, state: string, type: string, member_count: number,
  *   coordinator?: {node_id: string}}} Group
- * @typedef {{partition: TopicPartition, member_id: string, committed_offset?: number,
+ * @typedef {{in_flight: number, pending_dead_letters: number, rejected: number, exhausted: number,
+ *   dead_letters: number}} ShareCounts
+ * @typedef {{partition: TopicPartition, member_id: string, committed_offset?: number, share?: ShareCounts,
  *   log_start_offset?: number, high_watermark?: number, lag_records?: number, lag_ms?: number}} GroupOffset
  * @typedef {{id: string, instance_id?: string, client_id: string, client_host: string, type: string,
  *   epoch?: number, assignment: TopicPartition[], target_assignment: TopicPartition[]}} Member
@@ -2093,6 +2098,13 @@ export async function listGroups(describe, signal) {
   }
   return { groups, descriptions };
 }
+
+/**
+ * The sum of a count over the partitions of a share group.
+ * @param {GroupOffset[] | undefined} offsets
+ * @param {keyof ShareCounts} name
+ */
+export const shareTotal = (offsets, name) => offsets?.reduce((sum, { share }) => sum + (share?.[name] ?? 0), 0);
 
 /**
  * The total lag in records, and the age of the oldest of them. Both are NaN if no partition has a lag.
@@ -2152,10 +2164,10 @@ export function groupTable(signal, topic) {
 """#),
         ConsoleFile(
             path: "/console/group.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""9ad812cc05597c1d""#,
+            etag: #""34ee2d882b473b2c""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
-// One consumer group: its epochs, members, assignments, offsets and settings.
+// One consumer group or share group: its epochs, members, assignments, offsets and settings.
 
 import { ask, follow } from "./api.js";
 import { TimeChart } from "./charts.js";
@@ -2163,7 +2175,7 @@ import { DataTable, link, showFacts } from "./data-table.js";
 import { confirmAction, h, Part, part, say, tabs } from "./dom.js";
 import { live, Track, watch } from "./figures.js";
 import { commas, count, number, span } from "./format.js";
-import { totalLag } from "./group-lag.js";
+import { shareTotal, totalLag } from "./group-lag.js";
 import { resetOffsets } from "./reset-offsets.js";
 import { settings } from "./settings.js";
 
@@ -2171,6 +2183,7 @@ import { settings } from "./settings.js";
  * @typedef {import("./group-lag.js").Description} Description
  * @typedef {import("./group-lag.js").GroupOffset} GroupOffset
  * @typedef {import("./group-lag.js").Member} Member
+ * @typedef {import("./settings.js").Setting} Setting
  */
 
 /**
@@ -2237,11 +2250,47 @@ const OFFSET_COLUMNS = [
   ["Member", ({ member }) => (member ? memberName(member) : "–"), "extra"],
 ];
 
+/** @type {typeof OFFSET_COLUMNS} */
+const SHARE_COLUMNS = [
+  ...OFFSET_COLUMNS.slice(0, 2),
+  ["Start offset", (offset) => count(offset.committed_offset), "number extra"],
+  ...OFFSET_COLUMNS.slice(3, 6),
+  ["In flight", ({ share }) => count(share?.in_flight), "number"],
+  ["Rejected", ({ share }) => count(share?.rejected), "number extra"],
+  ["Exhausted", ({ share }) => count(share?.exhausted), "number extra"],
+  ["Dead letters", ({ share }) => count(share?.dead_letters), "number extra"],
+];
+
+/** @param {GroupOffset[]} offsets */
+const shareFacts = (offsets) => ({
+  "In flight": count(shareTotal(offsets, "in_flight")),
+  "Dead letters": count(shareTotal(offsets, "dead_letters")),
+  "Pending dead letters": count(shareTotal(offsets, "pending_dead_letters")),
+});
+
+/**
+ * A section that links to the dead-letter topic of a share group.
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @returns {HTMLElement}
+ */
+function deadLetterTopic(name, signal) {
+  const content = new Part("Dead-letter topic"), anchor = h("a");
+  content.body.append(anchor);
+  follow(content, 15, signal, `groups/${part(name)}/settings`, (/** @type {{settings: Setting[]}} */ response) => {
+    const topic = response.settings.find((each) => each.name === "errors.deadletterqueue.topic.name")?.value ?? "";
+    content.say(`Rejected and exhausted records ${topic ? "get a dead letter in:" : "are only counted."}`);
+    say(anchor, topic);
+    Object.assign(anchor, { href: `#/topics/${part(topic)}/messages`, hidden: !topic });
+  });
+  return content.node;
+}
+
 /** @param {Description} description */
 const facts = ({ group, protocol, generation, assignment_epoch: epoch }) => ({
   Type: group.type || "classic",
   State: group.state,
-  [group.type === "consumer" ? "Group epoch" : "Generation"]: count(generation),
+  [["consumer", "share"].includes(group.type) ? "Group epoch" : "Generation"]: count(generation),
   "Assignment epoch": epoch === undefined ? undefined : count(epoch),
   Assignor: protocol || undefined,
   Coordinator: group.coordinator?.node_id,
@@ -2273,6 +2322,9 @@ function details(view, name, signal, topics) {
   const members = new Part("Members"), offsets = new Part("Offsets"), lag = new Part("Consumer lag");
   const memberTable = new DataTable("Members", ({ id }) => id, MEMBER_COLUMNS);
   const offsetTable = new DataTable("Offsets", ({ partition }) => JSON.stringify(partition), OFFSET_COLUMNS);
+  const shareTable = new DataTable("Start offsets", offsetTable.key, SHARE_COLUMNS);
+  /** @type {HTMLElement | undefined} */
+  let deadLetters;
   members.body.append(memberTable.node);
   offsets.body.append(offsetTable.node);
   lag.body.append(lagChart(name, signal));
@@ -2280,14 +2332,21 @@ function details(view, name, signal, topics) {
   view.append(content.node);
   return follow(content, 3, signal, `groups/${part(name)}`, (/** @type {Description} */ description) => {
     content.say("");
-    showFacts(summary, facts(description));
+    const isShare = description.group.type === "share";
+    if (isShare && !deadLetters) {
+      offsets.body.append(shareTable.node);
+      offsets.node.after(deadLetters = deadLetterTopic(name, signal));
+    }
+    if (deadLetters) deadLetters.hidden = !isShare;
+    showFacts(summary, { ...facts(description), ...(isShare && shareFacts(description.offsets)) });
     const byID = new Map(description.members.map((member) => [member.id, member]));
     memberTable.node.classList.toggle("classic", description.group.type !== "consumer");
     memberTable.show(description.members);
     members.say(byID.size ? `${number(byID.size, "member")}.` : "No active members.");
     const rows = description.offsets.map((offset) => ({ ...offset, member: byID.get(offset.member_id) }));
-    offsetTable.show(rows);
-    offsets.say(rows.length ? `${number(rows.length, "partition")}.` : "No committed offsets.");
+    offsetTable.show(isShare ? [] : rows);
+    shareTable.show(isShare ? rows : []);
+    offsets.say(rows.length ? `${number(rows.length, "partition")}.` : `No ${isShare ? "start" : "committed"} offsets.`);
     const { lag_records: records } = totalLag(rows);
     lag.say(records >= 0 ? `Total lag: ${number(records, "record")}.` : "Total lag: unknown.");
     for (const { partition } of rows) topics.add(partition.topic);
@@ -2332,10 +2391,10 @@ export function group(view, { signal, name, tab }) {
 """#),
         ConsoleFile(
             path: "/console/groups.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""2dfce1e0a2272cb9""#,
+            etag: #""ffec69b96d27321f""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
-// Consumer groups: which are behind, by how long, and since when.
+// Consumer groups and share groups: which are behind, by how long, and since when.
 
 import { poll } from "./api.js";
 import { Sparkline } from "./charts.js";
@@ -2343,11 +2402,11 @@ import { link } from "./data-table.js";
 import { live, watch } from "./figures.js";
 import { count, number, span } from "./format.js";
 import { h, Part, Rows, say, searchField, table } from "./dom.js";
-import { listGroups } from "./group-lag.js";
+import { listGroups, shareTotal } from "./group-lag.js";
 import { transactions } from "./transactions.js";
 
 export function groups(view, { signal }) {
-  let known = [];
+  let known = [], shares = new Map();
   const search = searchField("Search groups");
   const list = table(
     "Groups",
@@ -2358,6 +2417,8 @@ export function groups(view, { signal }) {
     h("th.picture.extra", h("span.unseen", "Lag history")),
     h("th.number", "Lag (records)"),
     h("th.number", "Lag (time)"),
+    h("th.number.extra.share-only", "In flight"),
+    h("th.number.extra.share-only", "Dead letters"),
   );
   const seconds = (group) => Math.floor((live.groups.get(group.name)?.lag.latest || 0) / 1000);
   const rows = new Rows(list.body, {
@@ -2368,12 +2429,14 @@ export function groups(view, { signal }) {
         type: h("td.extra"),
         state: h("td.extra"),
         members: h("td.number.extra"),
+        inFlight: h("td.number.extra.share-only"),
+        deadLetters: h("td.number.extra.share-only"),
         line: new Sparkline("most"),
         records: h("td.number"),
         behind: h("td.number"),
       });
       const history = h("td.picture.extra", row.line.node);
-      row.append(row.type, row.state, row.members, history, row.records, row.behind);
+      row.append(row.type, row.state, row.members, history, row.records, row.behind, row.inFlight, row.deadLetters);
       return row;
     },
     change: (row, group) => {
@@ -2384,6 +2447,8 @@ export function groups(view, { signal }) {
       say(row.type, group.type || "classic");
       say(row.state, group.state);
       say(row.members, count(group.member_count));
+      say(row.inFlight, count(shareTotal(shares.get(group.name), "in_flight")));
+      say(row.deadLetters, count(shareTotal(shares.get(group.name), "dead_letters")));
       row.classList.toggle("idle", !(behind?.lag.latest > 0));
     },
   });
@@ -2404,7 +2469,14 @@ export function groups(view, { signal }) {
   search.addEventListener("input", show);
   poll(content, 10, signal, async () => {
     known = (await listGroups(false, signal)).groups;
+    const hasShares = known.some(({ type }) => type === "share");
+    list.node.classList.toggle("shares", hasShares);
     show();
+    if (!hasShares) return;
+    // Descriptions take longer, so the list does not wait for them.
+    const described = (await listGroups(true, signal)).descriptions.filter(({ group }) => group.type === "share");
+    shares = new Map(described.map(({ group, offsets }) => [group.name, offsets]));
+    rows.refresh();
   });
   let hadFigures = live.groups.size > 0;
   watch(signal, () => {
@@ -2622,7 +2694,7 @@ export async function logOut(usesPassword) {
 """#),
         ConsoleFile(
             path: "/console/messages.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""56ac85c40a6e0dbb""#,
+            etag: #""95dd61e8623720e3""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The records of a topic: read them, search them, watch new ones arrive.
@@ -2778,7 +2850,17 @@ class Messages {
       this.changeFrom(true);
       if (this.query.has("live")) await this.follow();
       else await this.load();
+      if (this.query.has("exact") && this.reader) this.requireRecord(wanted, this.query.get("offset"));
     });
+  }
+
+  /** Keeps a later record from passing for a linked one that is gone. */
+  requireRecord(partition, offset) {
+    const { chosen } = this.list;
+    if (String(chosen?.partition) === partition && String(chosen?.offset) === offset) return;
+    this.list.select(null);
+    const message = `partition ${partition} has no record at offset ${offset}.`;
+    this.trouble.replaceChildren(complaint({ title: "Not found:", message }));
   }
 
   changeFrom(isOpening = false) {
@@ -3984,7 +4066,7 @@ export class RecordFilter {
 """#),
         ConsoleFile(
             path: "/console/records.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""546dda02a3ba3d25""#,
+            etag: #""dffae56937813d88""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The contents of records: bytes as text, JSON or hex, and a list that makes only the rows in view.
@@ -4106,6 +4188,17 @@ function reading(label, base64, absent, decoded) {
   );
 }
 
+/** A link from a dead letter to its source record. Any producer can write these headers, so they are checked. */
+function sourceLink({ headers }) {
+  const [topic, partition, offset] = ["topic", "partition", "offset"].map((field) =>
+    text(decode(headers.findLast(({ name }) => name === `__dlq.errors.${field}`)?.value ?? "")) ?? ""
+  );
+  const areNumbers = [partition, offset].every((digits) => /^(0|[1-9]\d{0,14})$/.test(digits));
+  if (!areNumbers || !/^(?!\.\.?$)[\w.-]{1,249}$/.test(topic)) return "";
+  const href = `#/topics/${topic}/messages?partition=${partition}&offset=${offset}&exact=1`;
+  return h("p.words", "Dead letter of ", h("a", { href }, `${topic}, partition ${partition}, offset ${offset}`));
+}
+
 /** All that a record has. */
 export function details(record, close) {
   const headers = record.headers.map(({ name, value }) => {
@@ -4124,6 +4217,7 @@ export function details(record, close) {
       `Partition ${record.partition}, `,
       record.timestamp_ms === undefined ? "no timestamp" : time(record.timestamp_ms),
     ),
+    sourceLink(record),
     reading(
       "Value",
       record.value,
@@ -4506,7 +4600,7 @@ export function interesting(topics) {
 """#),
         ConsoleFile(
             path: "/console/reset-offsets.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""a23d2da3ced25c8c""#,
+            etag: #""08cd3270d6b8dcf8""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The dialog that resets a group's offsets. A dry run of the same request must come first.
@@ -4619,6 +4713,7 @@ export function resetOffsets(group, topics, onReset) {
     `Reset offsets of ${group}`,
     [
       h("p.words", "Stop the group's consumers first. The preview changes nothing."),
+      h("p.words", "A share group forgets its records in flight and their pending dead letters."),
       form.node,
       h("p", h("button", { onclick: preview }, "Preview")),
       result,
@@ -5120,7 +5215,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""585900c06901c85d""#,
+            etag: #""a82cc46e90b5ec92""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -5139,6 +5234,18 @@ const DESCRIPTIONS = {
   ...TOPIC_DESCRIPTIONS,
   "consumer.heartbeat.interval.ms": "Heartbeat interval of members that use the consumer protocol.",
   "consumer.session.timeout.ms": "Time without a heartbeat after which a consumer protocol member is removed.",
+  "errors.deadletterqueue.copy.record.enable": "Whether a dead letter has the key and the value of its record.",
+  "errors.deadletterqueue.topic.name": "The topic that gets a dead letter for each rejected or exhausted record.",
+  "share.auto.offset.reset": "Where a share group begins in a partition: latest, earliest or by_duration:PT1H.",
+  "share.delivery.count.limit": "Maximum number of deliveries of a record.",
+  "share.heartbeat.interval.ms": "Heartbeat interval of share consumers.",
+  "share.isolation.level": "With read_committed, records of open and aborted transactions are not delivered.",
+  "share.partition.max.record.locks": "Maximum number of records in flight in each partition.",
+  "share.record.lock.duration.ms": "Time after which an unacknowledged record is released.",
+  "share.renew.acknowledge.enable": "Whether share consumers may renew their locks.",
+  "share.retry.backoff.max.ms": "Longest wait between two deliveries of a record.",
+  "share.retry.backoff.ms": "Wait before the second delivery of a record; doubled for each further one.",
+  "share.session.timeout.ms": "Time without a heartbeat after which a share consumer is removed.",
 };
 
 /**
@@ -5851,7 +5958,7 @@ export function users(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""105616bedecd8528""#,
+            etag: #""47b0ef74547bbd96""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
@@ -5862,6 +5969,7 @@ export const DESCRIPTIONS = {
 "confluent.value.subject.name.strategy": "The subjects that validation accepts for a value: TOPIC-value, any that begins with TOPIC-, or any at all. Non-default values require feature level 10.",
 "delete.retention.ms": "How long a tombstone is retained after all replicas have been compacted past it. Non-default values require feature level 5.",
 "durability": "When a record is acknowledged. fsync: after it is synced to disk, so it survives a power loss. interval: immediately; it is synced within the interval. os: immediately; the operating system decides when to write it.",
+"errors.deadletterqueue.group.enable": "Whether share groups may write their dead letters to the topic. Non-default values require feature level 12.",
 "flush.messages": "Maximum number of records between syncs of a partition. Any non-default value sets the topic's durability to fsync. Non-default values require feature level 5.",
 "flush.ms": "Maximum time before a record is synced. It overrides a durability setting that would sync later; 0 means fsync. Non-default values require feature level 5.",
 "max.compaction.lag.ms": "Age at which a segment is closed and compacted, regardless of the dirty ratio. Non-default values require feature level 5.",

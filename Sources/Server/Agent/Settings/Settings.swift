@@ -193,6 +193,7 @@ public struct KafkaServiceSettings: Sendable, Equatable {
     /// How long the offsets of a group without members are kept, in milliseconds; -1 for as long as
     /// their topic.
     public var offsetRetention: Int64 = -1
+    package var deadLetterPrefix = DeadLetterTopic.defaultPrefix
 
     /// The defaults.
     public init() {}
@@ -310,6 +311,7 @@ extension Settings {
         broker.transactions.timeoutMax = kafka.transactionTimeoutMax
         broker.transactions.idleRetention = kafka.transactionalIDRetention
         broker.transactions.idsMax = kafka.transactionalIDs
+        broker.deadLetterPrefix = kafka.deadLetterPrefix
         broker.groups.offsetRetention = kafka.offsetRetention < 0 ? nil : kafka.offsetRetention
         broker.verifyReads = disk.verifiesReads
         broker.replaceAfterMilliseconds = replaceAfter.milliseconds

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import BrokerRuntime
+internal import ClusterCore
 internal import Sasl
 
 extension SettingsTable {
@@ -95,6 +96,13 @@ extension SettingsTable {
                 Retention time for the committed offsets of an empty group, and of topics that a group \
                 has left; -1 keeps them until their topic is deleted. It is checked every 10 minutes.
                 """
+        ).shared,
+        .text(
+            "kafka.groups.dead_letter_prefix", \.kafka.deadLetterPrefix,
+            range: "the beginning of a topic name, or empty",
+            about: "Share groups write dead letters only to topics whose names begin with this.",
+            // The range explains a refusal.
+            isValid: { (try? TopicName.check($0 + "a")) != nil }
         ).shared,
         .milliseconds(
             "kafka.transactions.timeout_max", \.kafka.transactionTimeoutMax, in: 1000...86_400_000,

@@ -67,6 +67,13 @@ extension SettingsTable {
                 and assignments above 110 %.
                 """),
         .share(
+            "memory.share_groups", \.memory.shareBytes, in: budgetSizes, oneIn: 128,
+            about: """
+                Memory for share groups at the leaders of partitions. Three quarters limit sessions and \
+                partitions, at 2.5 KiB per group and partition and 256 bytes per consumer and \
+                partition. The rest limits the records in flight, at 96 bytes each.
+                """),
+        .share(
             "memory.transactions", \.memory.transactionBytes, in: budgetSizes, oneIn: 32,
             about: """
                 Memory for transactional ids, at 1 KiB each, divided like memory.groups. It lowers \

@@ -176,6 +176,11 @@ public struct AuditChange: Sendable {
         AuditChange("delete offsets of \(partitionList(topics))")
     }
 
+    /// Deletes the states of a share group in topics.
+    package static func deleteShareOffsets(of topics: [String]) -> AuditChange {
+        AuditChange("delete offsets: " + list(topics))
+    }
+
     /// Resets committed offsets.
     public static func resetOffsets(
         _ offsets: [(topic: String, partition: Int, offset: Int64)]

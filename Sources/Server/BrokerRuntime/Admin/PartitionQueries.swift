@@ -187,7 +187,11 @@ public struct PartitionQueries: Sendable {
     }
 
     private func ledPartition(of group: GroupID) throws(Fault) -> Partition {
-        let partition = try catalog.partition(group.topic, Int(group.partition))
+        try ledPartition(group.topic, Int(group.partition))
+    }
+
+    func ledPartition(_ topic: TopicID, _ number: Int) throws(Fault) -> Partition {
+        let partition = try catalog.partition(topic, number)
         guard partition.isLeading else {
             throw Fault(.notLeader, "server \(view.own) is not the leader of \(partition.name)")
         }

@@ -19,10 +19,14 @@ final class ServerReporter: Sendable {
     /// The server's ports for clients, once it listens.
     let clientPorts = Mutex<[ServerReport.ClientPort]>([])
 
+    /// The most share groups with blocked dead letters that a report names.
+    private static let groupsMax = 100
+
     private let settings: BrokerSettings
     private let queries: PartitionQueries
     private let access: AccessDirectory
     private let groups: GroupCoordinator
+    private let shares: ShareService
     private let limits: ServerLimits
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
@@ -33,7 +37,7 @@ final class ServerReporter: Sendable {
 
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
-        groups: GroupCoordinator, clients: ClientTable, limits: ServerLimits,
+        groups: GroupCoordinator, shares: ShareService, clients: ClientTable, limits: ServerLimits,
         gossip: (any ServerGossip)?,
         members: ServerRegistry?
     ) {
@@ -41,6 +45,7 @@ final class ServerReporter: Sendable {
         self.queries = queries
         self.access = access
         self.groups = groups
+        self.shares = shares
         self.limits = limits
         self.gossip = gossip
         self.members = members
@@ -136,6 +141,8 @@ final class ServerReporter: Sendable {
         report.copies = queries.peers.link.refusedCopies
         report.limits = limits.tables
         report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []
+        report.deadLetterFailures = Array(
+            shares.figures.withLock { $0.failures }.prefix(Self.groupsMax))
         return report
     }
 

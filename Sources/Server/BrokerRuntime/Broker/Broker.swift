@@ -62,7 +62,9 @@ public final class Broker: Sendable {
     let access: AccessDirectory
     let reporter: ServerReporter
     let coordinators: GroupDirectory
-    let consumerProtocol: ConsumerProtocolGate
+    let consumerProtocol: GroupProtocolGate
+    let shareProtocol: GroupProtocolGate
+    let shares: ShareService
     let patterns: PatternMatcher
     let schemaWorker: SchemaWorker
     let audit: Audit
@@ -178,19 +180,30 @@ public final class Broker: Sendable {
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
         memory = ServerMemory(settings.memory)
+        coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
+        shares = ShareService(
+            ShareRouter(
+                directory: coordinators, memory: memory, deadLetterPrefix: settings.deadLetterPrefix
+            ))
         limits = ServerLimits(
-            settings, memory: memory, replicas: replicas, groups: groups, view: view)
+            settings, memory: memory, replicas: replicas, groups: groups, shares: shares, view: view
+        )
         schemaWorker = SchemaWorker(memory)
         reporter = ServerReporter(
-            settings, queries: queries, access: access, groups: groups, clients: clients,
+            settings, queries: queries, access: access, groups: groups, shares: shares,
+            clients: clients,
             limits: limits, gossip: gossip, members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(
             control: control, access: access, reporter: reporter, logger: logger)
         clusterAdmin = ClusterAdmin(
             control: control, queries: queries, reporter: reporter, access: accessAdmin)
-        coordinators = GroupDirectory(groups: groups, queries: queries, control: control)
-        consumerProtocol = ConsumerProtocolGate(control, view, hasPeers: layout.hasPeers)
+        consumerProtocol = GroupProtocolGate(
+            "the consumer group protocol", level: ClusterState.consumerGroupsLevel, control, view,
+            hasPeers: layout.hasPeers)
+        shareProtocol = GroupProtocolGate(
+            "a share group", level: ClusterState.shareGroupsLevel, control, view,
+            hasPeers: layout.hasPeers)
         patterns = PatternMatcher(catalog)
         audit = Audit(logger, topic: AuditTopic(topicAdmin, queries, logger: logger))
         queries.registerCalls()
@@ -198,7 +211,7 @@ public final class Broker: Sendable {
         peers.register(RedeemCall.self) { [relayTickets] call in
             RedeemCall.Response(bytes: relayTickets.redeem(call.bytes) ?? [])
         }
-        coordinators.start(areMoving: controlSettings.holdsGroupLog)
+        coordinators.start(areMoving: controlSettings.holdsGroupLog, shares: shares)
         controlThread = DedicatedThread { thread.run() }
         for missing in BatchContent.missingLibraries {
             logger.warning("\(missing)", metadata: ["restart_needed": "false"])
@@ -225,6 +238,7 @@ public final class Broker: Sendable {
     public func close() async {
         guard catalog.close() else { return }
         release()
+        await shares.stop()
         await groups.stop()
         control.queue.push(.stop)
         // The pool refuses no job before the replicas are closed.

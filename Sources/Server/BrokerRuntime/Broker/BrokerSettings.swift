@@ -74,6 +74,8 @@ public struct BrokerSettings: Sendable, Equatable {
     /// Least growth of the metadata log, in bytes, before a new snapshot of its state: 1 KiB to
     /// 2 GiB.
     public var metadataSnapshotBytes: Int = 1 << 20
+    /// The beginning of the names of all dead-letter topics.
+    package var deadLetterPrefix = DeadLetterTopic.defaultPrefix
     package var memory = MemorySettings()
 
     /// The default settings.

@@ -18,7 +18,7 @@ struct GroupDirectory: Sendable {
     private var view: SharedView { queries.view }
 
     /// Starts the coordinators of this server.
-    func start(areMoving: Bool) {
+    func start(areMoving: Bool, shares: ShareService) {
         queries.peers.register(PositionsCall.self) { call throws(Fault) in
             guard let positions = await groups.positions(ofPart: call.part, ledBy: call.leader)
             else {
@@ -50,6 +50,7 @@ struct GroupDirectory: Sendable {
         source.version = { catalog.version }
         source.callServers = { router.send($0, reply: $1) }
         source.allocateProducerID = { router.allocateProducerID(then: $0) }
+        source.resumeShare = { key in shares.run { $0.remind(of: key) } }
         groups.start(replicas: queries.replicas, topics: source, areMoving: areMoving)
     }
 

@@ -31,6 +31,7 @@ extension Broker {
             page.add(.connections, Double(count), [language])
         }
         // Last, since the groups alone can reach the limit of series.
+        await addShareGroups(to: &page)
         await addGroups(to: &page)
     }
 
@@ -144,6 +145,19 @@ extension Broker {
             }
         } catch {
             // The coordinator is overloaded or stopping; the next scrape has the groups again.
+        }
+    }
+
+    private func addShareGroups(to page: inout MetricPage) async {
+        for (group, states) in await groups.shareStates() {
+            func sum(_ count: (ShareState) -> some BinaryInteger) -> Double {
+                states.reduce(0) { $0 + Double(count($1)) }
+            }
+            page.add(.shareInFlight, sum(\.inFlightCount), [group])
+            page.add(.shareFailedRecords, sum(\.counts.rejected), [group, "rejected"])
+            page.add(.shareFailedRecords, sum(\.counts.exhausted), [group, "exhausted"])
+            page.add(.shareDeadLetters, sum(\.counts.deadLetters), [group])
+            page.add(.sharePendingDeadLetters, sum(\.archivingCount), [group])
         }
     }
 

@@ -8,6 +8,7 @@ internal import Faults
 internal import GroupCore
 internal import Meters
 internal import PartitionRuntime
+internal import ShareCore
 internal import Synchronization
 internal import TransactionCore
 
@@ -26,17 +27,19 @@ package final class ServerLimits: Sendable {
     private let memory: ServerMemory
     private let replicas: ReplicaManager
     private let groups: GroupCoordinator
+    private let shares: ShareService
     private let view: SharedView
     private let connections = Mutex<(@Sendable () -> LimitUsage)?>(nil)
 
     init(
         _ settings: BrokerSettings, memory: ServerMemory, replicas: ReplicaManager,
-        groups: GroupCoordinator, view: SharedView
+        groups: GroupCoordinator, shares: ShareService, view: SharedView
     ) {
         self.settings = settings
         self.memory = memory
         self.replicas = replicas
         self.groups = groups
+        self.shares = shares
         self.view = view
     }
 
@@ -80,6 +83,9 @@ package final class ServerLimits: Sendable {
                 setting: "memory.groups", size: sizes.groupBytes,
                 used: loads.reduce(0) { $0 + $1.groupBytes }),
             Budget(
+                setting: "memory.share_groups", size: sizes.shareBytes,
+                used: shares.figures.withLock { $0.footprint }),
+            Budget(
                 setting: "memory.transactions", size: sizes.transactionBytes,
                 used: loads.reduce(0) { $0 + $1.idCount } * TransactionSettings.idSize),
         ]
@@ -108,6 +114,10 @@ package final class ServerLimits: Sendable {
             LimitUsage(
                 "memory.fetch_sessions", used: memory.fetchSessions.used,
                 of: memory.fetchSessions.limit, remedy: "Raise memory.fetch_sessions."),
+            LimitUsage(
+                "memory.share_groups", used: shares.figures.withLock { $0.admittedFootprint },
+                of: ShareNode.admissionLimit(of: memory.settings.shareBytes),
+                remedy: "Close idle share consumers, or raise memory.share_groups."),
             LimitUsage(
                 "limits.open_streams", used: memory.streams.used, of: memory.streams.limit,
                 remedy: "Close idle gRPC consumers and producers, or raise memory.limit."),

@@ -12,9 +12,9 @@ extension RequestScope {
         try require(.describeConfigs, on: Resource(.group, id))
         let configs = broker.view.read { $0.state.groupConfigs }
         return GroupConfigKey.allCases.map { key in
-            let own = configs.value(key, of: id)
+            let own = configs.text(key, of: id)
             return SettingDescription(
-                name: key.rawValue, value: "\(own ?? groupDefault(key))", isSet: own != nil)
+                name: key.rawValue, value: own ?? groupDefault(key), isSet: own != nil)
         }
     }
 
@@ -26,16 +26,17 @@ extension RequestScope {
     }
 
     /// The value of a setting in groups that do not override it.
-    package func groupDefault(_ key: GroupConfigKey) -> Int64 {
+    package func groupDefault(_ key: GroupConfigKey) -> String {
         switch key {
-        case .heartbeatInterval: broker.settings.groups.consumerHeartbeatInterval
-        case .sessionTimeout: broker.settings.groups.consumerSessionTimeout
+        case .heartbeatInterval: "\(broker.settings.groups.consumerHeartbeatInterval)"
+        case .sessionTimeout: "\(broker.settings.groups.consumerSessionTimeout)"
+        default: key.shareDefault ?? ""
         }
     }
 
     /// Sets and resets settings of a group; requires ALTER_CONFIGS, and is audited.
     ///
-    /// Members get the new values with their next heartbeat.
+    /// Members get the new values with their next heartbeat. A dead-letter topic requires WRITE on it.
     ///
     /// - Parameter replacesAll: Whether to reset every setting that `set` does not name.
     package func configureGroup(
@@ -46,9 +47,11 @@ extension RequestScope {
         try recording(audited.dryRun(validateOnly)).require(.alterConfigs, on: Resource(.group, id))
         let names = replacesAll ? GroupConfigKey.allCases.map(\.rawValue) : Set(reset).sorted()
         let change = try GroupConfigChange(group: id, set: set, reset: names)
+        if let topic = change.deadLetterTopic { try require(.write, on: Resource(.topic, topic)) }
         try await broker.control.request {
             $0.groups.configure(
-                change, defaults: groupDefault, validateOnly: validateOnly, then: $1)
+                change, defaults: groupDefault, deadLetterPrefix: broker.settings.deadLetterPrefix,
+                validateOnly: validateOnly, then: $1)
         }
         if !validateOnly { await broker.control.awaitEffect() }
     }

@@ -5,7 +5,7 @@ internal import ClusterCore
 internal import Faults
 package import GroupCore
 
-// Heartbeats of the consumer protocol (KIP-848), from Kafka clients and over gRPC.
+// Heartbeats of the consumer protocol (KIP-848), from Kafka clients and over gRPC, and of share groups.
 extension RequestScope {
     /// Passes a heartbeat to the group's coordinator, with the group's settings.
     ///
@@ -15,13 +15,19 @@ extension RequestScope {
         _ heartbeat: ConsumerHeartbeat
     ) async throws(HeartbeatRefusal) -> ConsumerHeartbeat.Answer {
         try authorize(heartbeat)
-        guard try await broker.consumerProtocol.open() else {
+        let gate = heartbeat.isShare ? broker.shareProtocol : broker.consumerProtocol
+        guard try await gate.open() else {
             return ConsumerHeartbeat.Answer(error: .coordinatorNotAvailable)
         }
         var heartbeat = heartbeat
         let configs = broker.view.read { $0.state.groupConfigs }
         heartbeat.sessionTimeout = configs.value(.sessionTimeout, of: heartbeat.groupID)
         heartbeat.heartbeatInterval = configs.value(.heartbeatInterval, of: heartbeat.groupID)
+        if heartbeat.isShare {
+            let settings = ShareSettings(of: heartbeat.groupID, in: configs)
+            heartbeat.sessionTimeout = settings.sessionTimeout
+            heartbeat.heartbeatInterval = settings.heartbeatInterval
+        }
         // Both versions only rise, so their sum changes with either.
         heartbeat.metadataVersion = broker.catalog.version &+ broker.accessRules.version
         let answer = await broker.groups.consumerHeartbeat(heartbeat)
@@ -30,11 +36,14 @@ extension RequestScope {
         return await broker.groups.consumerHeartbeat(heartbeat)
     }
 
-    private func authorize(_ heartbeat: ConsumerHeartbeat) throws(HeartbeatRefusal) {
-        guard allows(.read, on: Resource(.group, heartbeat.groupID)) else {
-            throw HeartbeatRefusal(
-                reason: .groupAccess, fault: denial(.read, "the group \(heartbeat.groupID)"))
+    func authorize(group id: String) throws(HeartbeatRefusal) {
+        guard allows(.read, on: Resource(.group, id)) else {
+            throw HeartbeatRefusal(reason: .groupAccess, fault: denial(.read, "the group \(id)"))
         }
+    }
+
+    private func authorize(_ heartbeat: ConsumerHeartbeat) throws(HeartbeatRefusal) {
+        try authorize(group: heartbeat.groupID)
         // A member that has lost access to a topic can still leave.
         guard heartbeat.memberEpoch >= ConsumerHeartbeat.joinEpoch else { return }
         for topic in heartbeat.topics ?? [] where !allows(.describe, on: Resource(.topic, topic)) {

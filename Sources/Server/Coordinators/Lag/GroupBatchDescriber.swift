@@ -75,6 +75,11 @@ struct GroupBatchDescriber {
                 backlog?.logStartOffset, backlog?.highWatermark
             )
             (row.lag, row.lagMilliseconds) = (backlog?.records, backlog?.milliseconds)
+            if let backlog, let share = row.share {
+                // Finished records behind the start offset do not count.
+                let new = max(0, backlog.highWatermark.rawValue - share.end)
+                row.lag = min(backlog.records, new + Int64(share.inFlightCount))
+            }
             return row
         }
         return groups.map { group in
@@ -153,13 +158,17 @@ extension GroupDescription {
         _ overview: GroupOverview, _ commits: [GroupOverview.Commit],
         partitionCount: (String) -> Int
     ) {
+        let shareType = overview.isShare ? overview.protocolType : nil
         var owners: [OwnedPartition: String] = [:]
         let members = overview.members.map { member in
             let partitions = Self.owned(member.partitions)
-            for partition in partitions { owners[partition] = member.memberID }
+            for partition in partitions where !overview.isShare {
+                owners[partition] = member.memberID
+            }
             return GroupMemberDescription(
                 id: member.memberID, instanceID: member.instanceID, clientID: member.clientID,
-                clientHost: member.clientHost, partitions: partitions, type: member.type.rawValue,
+                clientHost: member.clientHost, partitions: partitions,
+                type: shareType ?? member.type.rawValue,
                 epoch: member.epoch,
                 targetPartitions: overview.type == .classic ? nil : Self.owned(member.target))
         }
@@ -168,14 +177,16 @@ extension GroupDescription {
             return GroupOffsetDescription(
                 topic: topic, partition: number, committedOffset: commit.committed.offset,
                 metadata: commit.committed.metadata, commitTime: commit.committed.commitTime,
-                memberID: owners[OwnedPartition(topic: topic, partition: number)])
+                memberID: owners[OwnedPartition(topic: topic, partition: number)],
+                share: commit.share)
         }
         self.init(
             id: overview.groupID, state: overview.state.rawValue,
             protocolType: overview.protocolType,
             protocolName: overview.protocolName, generation: overview.generation,
-            members: members, offsets: offsets, type: overview.type.rawValue,
+            members: members, offsets: offsets, type: shareType ?? overview.type.rawValue,
             assignmentEpoch: overview.assignmentEpoch)
+        guard !overview.isShare else { return }
         let committed = Set(Self.owned(commits.map(\.partition)))
         let read = overview.subscribedTopics.union(committed.map(\.topic)).flatMap { topic in
             (0..<partitionCount(topic)).map { OwnedPartition(topic: topic, partition: $0) }

@@ -2,7 +2,7 @@
 
 internal import ClusterCore
 internal import Faults
-internal import GroupCore
+package import GroupCore
 internal import HostCore
 internal import Records
 internal import Replication
@@ -70,6 +70,31 @@ extension GroupCoordinator {
             size += found.count * (30 + group.utf8.count)
             positions += found.map { GroupPosition(group: group, partition: $0, offset: $1) }
         }
+        core.walkShares { key, state in
+            let partition = GroupID(
+                topic: TopicID(number: key.partition.topicID),
+                partition: Int(key.partition.partition))
+            guard size < Self.positionsSizeMax, led.contains(partition) else { return }
+            size += 30 + key.group.utf8.count
+            // The offset at which a consumer group would have the same lag.
+            let offset = Offset(state.end - Int64(state.inFlightCount))
+            positions.append(GroupPosition(group: key.group, partition: partition, offset: offset))
+        }
         return positions
+    }
+
+    /// The share groups that are coordinated here, each with the states of its partitions.
+    package func shareStates() async -> [(group: String, states: [ShareState])] {
+        var groups: [(group: String, states: [ShareState])] = []
+        for coordinator in coordinators where coordinator.isServing {
+            // A coordinator that is ending has no figures.
+            try? await coordinator.inspect().walkShares { key, state in
+                if groups.last?.group.utf8.elementsEqual(key.group.utf8) != true {
+                    groups.append((key.group, []))
+                }
+                groups[groups.count - 1].states.append(state)
+            }
+        }
+        return groups
     }
 }

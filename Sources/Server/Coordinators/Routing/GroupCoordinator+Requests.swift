@@ -51,15 +51,28 @@ extension GroupCoordinator {
     package func offsetCommit(
         _ request: OffsetCommit, then complete: @escaping @Sendable (OffsetCommit.Answer) -> Void
     ) {
-        let respond: @Sendable (GroupResponse) -> Void = { [self] response in
+        perform(.offsetCommit(request), of: request.groupID) { [self] response in
             guard case .offsetCommit(let answer) = response else { mismatch() }
             complete(answer)
         }
-        let commit = GroupRequest.offsetCommit(request)
-        guard let coordinator = coordinator(of: request.groupID) else {
-            return respond(commit.refused(layout.absence))
+    }
+
+    /// Changes states of a share group; calls back on any thread once that is durable.
+    package func changeShares(
+        _ request: ShareStateRequest,
+        then complete: @escaping @Sendable (ShareStateRequest.Answer) -> Void
+    ) {
+        perform(.shareState(request), of: request.groupID) { [self] response in
+            guard case .shareState(let answer) = response else { mismatch() }
+            complete(answer)
         }
-        coordinator.perform(commit, then: respond)
+    }
+
+    /// Changes states of a share group; before a reset, the caller has checked the feature level.
+    package func changeShares(_ request: ShareStateRequest) async -> ShareStateRequest.Answer {
+        await withUnsafeContinuation { continuation in
+            changeShares(request) { continuation.resume(returning: $0) }
+        }
     }
 
     /// Returns committed offsets; none that another coordinator has replaced meanwhile.
@@ -91,10 +104,14 @@ extension GroupCoordinator {
             })
     }
 
-    /// Describes groups of the consumer protocol, in the order of their ids in the request.
-    package func describeConsumerGroups(_ ids: [String]) async -> [DescribeConsumerGroups.Group] {
+    /// Describes groups of the consumer protocol, or share groups, in the order of their ids.
+    package func describeConsumerGroups(_ ids: [String], isShare: Bool = false) async
+        -> [DescribeConsumerGroups.Group]
+    {
         await performEach(ids) { ids in
-            .describeConsumerGroups(DescribeConsumerGroups(groupIDs: ids))
+            var request = DescribeConsumerGroups(groupIDs: ids)
+            request.isShare = isShare
+            return .describeConsumerGroups(request)
         } rows: { response in
             guard case .describeConsumerGroups(let answer) = response else { return nil }
             return answer.groups
@@ -145,6 +162,16 @@ extension GroupCoordinator {
             return request.refused(layout.absence)
         }
         return await coordinator.perform(request, evenWhileLoading: evenWhileLoading)
+    }
+
+    private func perform(
+        _ request: GroupRequest, of group: String,
+        then respond: @escaping @Sendable (GroupResponse) -> Void
+    ) {
+        guard let coordinator = coordinator(of: group) else {
+            return respond(request.refused(layout.absence))
+        }
+        coordinator.perform(request, then: respond)
     }
 
     /// Asks the coordinator of each group, once for all its groups, and returns the rows in order.

@@ -18,7 +18,7 @@ extension GroupCoordinator {
         return answer.groups.map {
             GroupListing(
                 id: $0.groupID, state: $0.state.rawValue, protocolType: $0.protocolType,
-                memberCount: $0.memberCount, type: $0.type.rawValue)
+                memberCount: $0.memberCount, type: $0.typeName)
         }
     }
 
@@ -56,7 +56,7 @@ extension GroupCoordinator {
 
     // MARK: Changes
 
-    /// Resets the committed offsets of a group without members.
+    /// Resets the committed offsets of a group without members, or the start offsets of a share group.
     ///
     /// - Parameters:
     ///   - topic: The topic; the group need not have committed offsets in it.
@@ -89,6 +89,10 @@ extension GroupCoordinator {
                     after: try await Self.place(target, in: partition, of: topics)))
         }
         guard !validateOnly, !resets.isEmpty else { return resets }
+        if overview?.isShare == true {
+            try await resetShares(of: group, in: description.topicID, resets)
+            return resets
+        }
         let request = OffsetCommit(
             groupID: group,
             entries: resets.map {
@@ -101,6 +105,19 @@ extension GroupCoordinator {
         guard case .offsetCommit(let answer) = response else { mismatch() }
         if let error = answer.errors.compactMap({ $0 }).first { throw Fault(error, group: group) }
         return resets
+    }
+
+    private func resetShares(of group: String, in topic: TopicID, _ resets: [OffsetReset])
+        async throws(Fault)
+    {
+        let starts = resets.map {
+            (
+                GroupPartition(topicID: topic.number, partition: Int32($0.partition)),
+                $0.after.rawValue
+            )
+        }
+        let request = ShareStateRequest(groupID: group, .reset(Dictionary(starts) { $1 }))
+        if let error = await changeShares(request).error { throw Fault(error, group: group) }
     }
 
     private static func place(

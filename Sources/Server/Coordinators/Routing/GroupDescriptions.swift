@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import GroupCore
 public import Records
 
 /// A group in a list.
@@ -11,7 +12,7 @@ public struct GroupListing: Sendable, Equatable {
     /// The protocol type: `consumer` for consumers, empty for a group that only has offsets.
     public var protocolType: String
     public var memberCount: Int
-    /// The rebalance protocol: `classic` or `consumer`.
+    /// The group protocol: `classic`, `consumer` or `share`.
     public var type = "classic"
 }
 
@@ -31,7 +32,7 @@ public struct GroupDescription: Sendable, Equatable {
     public var members: [GroupMemberDescription]
     /// Committed offsets and their lag, by topic and partition.
     public var offsets: [GroupOffsetDescription]
-    /// The rebalance protocol: `classic` or `consumer`.
+    /// The group protocol: `classic`, `consumer` or `share`.
     public var type = "classic"
     /// The group epoch of the target assignment; `nil` in a classic group.
     public var assignmentEpoch: Int32?
@@ -52,7 +53,7 @@ public struct GroupMemberDescription: Sendable, Equatable {
     ///
     /// Empty if the group's protocol type is not `consumer`.
     public var partitions: [OwnedPartition]
-    /// The rebalance protocol: `classic` or `consumer`.
+    /// The group protocol: `classic`, `consumer` or `share`.
     public var type = "classic"
     /// The member epoch; `nil` in a classic group.
     public var epoch: Int32?
@@ -96,6 +97,8 @@ public struct GroupOffsetDescription: Sendable, Equatable {
     public var lagMilliseconds: Int64?
     /// The member that owns the partition now.
     public var memberID: String?
+    /// The state in a share group, whose start offset is the ``committedOffset``; up to a second old.
+    package var share: ShareState?
 }
 
 /// The result of an offset reset in one partition.

@@ -174,6 +174,9 @@ struct GroupThread {
         case .call(let calls): coordinator.topics.callServers(calls) { report(.replied($0, $1)) }
         case .confirmLeadership: coordinator.storage.confirmLeadership { report(.confirmed($0)) }
         case .allocateProducerID: coordinator.topics.allocateProducerID { report(.allocated($0)) }
+        case .resumeShare(let group, let topicID, let number):
+            coordinator.topics.resumeShare(
+                ShareKey(group: group, GroupPartition(topicID: topicID, partition: number)))
         }
     }
 
@@ -212,10 +215,10 @@ struct GroupThread {
 }
 
 extension GroupRequest {
-    /// Whether the response can reflect an assignment that the coordinator computes.
+    /// Whether the response depends on the topics that the coordinator knows.
     fileprivate var dependsOnTopics: Bool {
         switch self {
-        case .consumerHeartbeat, .describeConsumerGroups, .joinGroup, .heartbeat: true
+        case .consumerHeartbeat, .describeConsumerGroups, .joinGroup, .heartbeat, .shareState: true
         default: false
         }
     }

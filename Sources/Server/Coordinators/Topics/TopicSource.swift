@@ -2,7 +2,7 @@
 
 package import ClusterCore
 package import Faults
-internal import GroupCore
+package import GroupCore
 package import PartitionRuntime
 package import Records
 package import Replication
@@ -45,6 +45,8 @@ package struct TopicSource: Sendable {
     package var allocateProducerID: @Sendable (@escaping @Sendable (Int64?) -> Void) -> Void = {
         $0(nil)
     }
+    /// Has the leader of a partition load a share group's state.
+    package var resumeShare: @Sendable (ShareKey) -> Void = { _ in }
 
     package init(
         topics: @escaping @Sendable () -> [TopicDescription],

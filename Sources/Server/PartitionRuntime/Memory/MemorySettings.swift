@@ -13,6 +13,7 @@ package struct MemorySettings: Sendable, Equatable {
     package var replicationBytes = 512 << 20
     package var producerBytes = 1 << 30
     package var groupBytes = 1 << 30
+    package var shareBytes = 1 << 30
     package var transactionBytes = 1 << 30
     /// The most streaming gRPC calls on all connections.
     package var streamsMax = 100_000

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CommitLog
+package import CommitLog
 public import Faults
 internal import HostCore
 public import Records
@@ -74,10 +74,17 @@ extension Partition {
     package func recordWithMaxTimestamp(isolation: Isolation) async throws(Fault) -> (
         offset: Offset, timestamp: Timestamp
     )? {
+        try await inspect { snapshot, sizeMax throws(LogError) in
+            try snapshot.limited(to: isolation).recordWithMaxTimestamp(inflatedSizeMax: sizeMax)
+        }
+    }
+
+    /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
+    package func inspect<Value: Sendable>(
+        _ body: @escaping @Sendable (LogSnapshot, _ inflatedSizeMax: Int) throws(LogError) -> Value
+    ) async throws(Fault) -> Value {
         try await query { [gate = disk.lookupGate] snapshot throws(LogError) in
-            try gate.run { sizeMax throws(LogError) in
-                try snapshot.limited(to: isolation).recordWithMaxTimestamp(inflatedSizeMax: sizeMax)
-            }
+            try gate.run { sizeMax throws(LogError) in try body(snapshot, sizeMax) }
         }
     }
 

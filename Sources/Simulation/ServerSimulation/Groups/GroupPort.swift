@@ -9,7 +9,7 @@ internal import SimulationCore
 
 /// A server's handler of members' requests: checks the feature level and resolves patterns.
 final class GroupPort {
-    /// The only pattern that members use; it matches all topics of a run.
+    /// The only pattern that members use; it matches all topics with producers.
     static let pattern = "t.*"
 
     private unowned let process: ServerProcess
@@ -29,7 +29,10 @@ final class GroupPort {
         guard case .consumerHeartbeat(let heartbeat) = request else { return pass(request, reply) }
         guard !isEnabled else { return handle(heartbeat, reply) }
         process.control.request("enable groups") { node, done throws(Fault) in
-            done(.success(try node.groups.enableConsumerProtocol()))
+            done(
+                .success(
+                    try node.groups.enable("the protocol", level: ClusterState.consumerGroupsLevel))
+            )
         } reply: { [self] (result: Result<Void, Fault>) in
             if case .success = result { isEnabled = true }
             reply(nil)
@@ -42,7 +45,7 @@ final class GroupPort {
         heartbeat.sessionTimeout = MemberSession.sessionTimeout
         heartbeat.heartbeatInterval = MemberSession.heartbeatInterval
         for topic in topics { heartbeat.metadataVersion.mix(UInt64(truncatingIfNeeded: topic.id)) }
-        let names = topics.map(\.name)
+        let names = topics.map(\.name).filter(TopicOperator.names.contains)
         pass(.consumerHeartbeat(heartbeat)) { [self] response in
             guard case .consumerHeartbeat(let answer)? = response,
                 let pattern = answer.patternToResolve

@@ -247,7 +247,7 @@ struct Convergence {
 
     /// Checks the records and the committed offsets.
     func checkContent() {
-        for (group, topic, _) in partitions where topic.id != GroupsTopic.id {
+        for (group, topic, _) in partitions where TopicOperator.names.contains(topic.name) {
             let mayHaveLost =
                 world.records.mayHaveLostRecords(group) || world.plan.relaxesDurability
             for replica in replicas(of: group) {

@@ -81,7 +81,8 @@ final class TransactionLedger {
         }
     }
 
-    private func noteVisible(_ serial: UInt64, in place: @autoclosure () -> String) {
+    /// Takes a record or an offset that a reader of committed ones has seen.
+    func noteVisible(_ serial: UInt64, in place: @autoclosure () -> String) {
         guard let entry = owners[serial] else { return }
         expect(entry.mayCommit, "\(place()) shows a transaction that was not committed")
         entry.isCommitted = entry.mayCommit

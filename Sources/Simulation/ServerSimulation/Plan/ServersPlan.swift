@@ -58,6 +58,8 @@ struct ServersPlan {
     let hasTransactions: Bool
     /// Whether the members of a consumer group run.
     let hasGroups: Bool
+    /// Whether the members of a share group run.
+    let hasShares: Bool
     /// Whether an operator deletes records from the front of partitions.
     let trims: Bool
     let acts: [PlannedFault<ActKind>]
@@ -78,7 +80,7 @@ struct ServersPlan {
             ? ["a", "a", "b", "b", "c", "c", "a"] : Array(repeating: "", count: Self.machinesMax)
         defaultsDiffer = random.happens(percent: 40)
         relaxesDurability = random.happens(percent: 20)
-        featureLevelMax = random.happens(percent: 15) ? 3 : .max
+        featureLevelMax = random.happens(percent: 15) && !options.hasShares ? 3 : .max
         metadataSnapshotBytes = random.pick([512, 4096, 1 << 20])
         groupSnapshotBytes = random.pick([256, 1 << 20])
         housekeeping = random.pick([500, 1000, 5000])
@@ -107,9 +109,11 @@ struct ServersPlan {
         journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
         compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
         hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
-        hasGroups = options.hasGroups
+        (hasGroups, hasShares) = (options.hasGroups, options.hasShares)
         trims = aside.happens(percent: repairs.damagesFiles ? 50 : 10)
     }
+
+    var hasMembers: Bool { hasGroups || hasShares }
 
     /// Limits so small that each is reached.
     private static func drawWAL(_ random: inout SplitMix64) -> WALSettings {

@@ -11,6 +11,7 @@ internal import Participation
 internal import RaftCore
 internal import Records
 internal import Replication
+internal import ShareCore
 internal import SimulationCore
 internal import TransactionCore
 
@@ -181,7 +182,7 @@ final class CoordinatorHost {
     }
 
     private func passTopics(to coordinator: CoordinatorTerm, isConfirmed: Bool = false) {
-        guard process.world.plan.hasGroups else { return }
+        guard process.world.plan.hasMembers else { return }
         let topics = process.groups.topics
         guard isConfirmed || topics != coordinator.topics else { return }
         coordinator.topics = topics
@@ -229,7 +230,7 @@ final class CoordinatorHost {
             case .observe, .appendFailed, .snapshotFailed: break
             }
         }
-        let hasTimers = process.world.plan.hasTransactions || process.world.plan.hasGroups
+        let hasTimers = process.world.plan.hasTransactions || process.world.plan.hasMembers
         guard hasTimers, let deadline = coordinator.node.nextDeadline else {
             return
         }
@@ -251,6 +252,9 @@ final class CoordinatorHost {
                 let term = process.shards.replica(of: coordinator.group)?.raft.term
                 report(.confirmed((try? result.get()) != nil && term == coordinator.term))
             }
+        case .resumeShare(let group, let topicID, let number):
+            let key = ShareKey(group: group, GroupPartition(topicID: topicID, partition: number))
+            process.shares?.send(ResumeShareCall(key: key), to: key.partition.log) { _ in }
         case .allocateProducerID:
             process.control.request("allocate") { node, done throws(Fault) in
                 try node.producerIDs.allocateTransactional(then: done)

@@ -30,6 +30,7 @@ final class ServerProcess {
     private(set) lazy var peers = PeerPort(self)
     private(set) lazy var transactions = TransactionPort(self)
     private(set) lazy var groups = GroupPort(self)
+    private(set) lazy var shares = world.plan.hasShares ? SharePort(self) : nil
     private var hasEnded = false
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.
@@ -155,6 +156,7 @@ final class ServerProcess {
             after(0) { [self] in
                 timeline.mark(.handedOver)
                 isReady = false
+                shares?.end()
                 control.stop()
                 control.end()
                 coordinators.end()
@@ -173,6 +175,7 @@ final class ServerProcess {
         control.end()
         shards.end()
         coordinators.end()
+        shares?.end()
         peers.end()
     }
 }

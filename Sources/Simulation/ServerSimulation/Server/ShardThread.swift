@@ -317,6 +317,7 @@ final class ShardThread {
     private func abandon(_ callers: ReplicaCallers) {
         callers.abandon()
         process.coordinators.note(callers.spec.group, leading: nil)
+        process.shares?.note(callers.replica, leading: nil)
     }
 
     private func perform(_ output: ReplicaNode.Output) {
@@ -360,6 +361,7 @@ final class ShardThread {
                 process.control.publish(snapshot)
             }
         }
+        process.shares?.note(replica, leading: next.term)
         if next.term != callers.leadingTerm {
             callers.leadingTerm = next.term
             process.coordinators.note(replica.group, leading: next.term)

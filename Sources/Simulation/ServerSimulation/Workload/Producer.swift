@@ -84,7 +84,7 @@ final class Producer {
     }
 
     private func makeBatch(_ state: ClusterState) -> Batch? {
-        let topics = state.topics.filter { $0.id != GroupsTopic.id }
+        let topics = state.topics.filter { TopicOperator.names.contains($0.name) }
         guard !topics.isEmpty else { return nil }
         let topic = random.pick(topics)
         let group = GroupID(topic: topic.id, partition: random.pick(0...(topic.partitionCount - 1)))

@@ -91,7 +91,7 @@ final class Transactor {
     // MARK: A transaction
 
     private func begin() {
-        let topics = world.history.state.topics.filter { $0.id != GroupsTopic.id }
+        let topics = world.history.state.topics.filter { TopicOperator.names.contains($0.name) }
         guard let producer, !topics.isEmpty else { return client.pause(100) { [self] in begin() } }
         if random.happens(percent: 5) { startSuccessor() }
         var writes = (0..<random.pick(1...4)).map { _ in

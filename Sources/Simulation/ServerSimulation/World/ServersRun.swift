@@ -33,6 +33,7 @@ struct ServersRun {
     func run() throws(RunFailure) -> ServersReport {
         begin()
         let group = plan.hasGroups ? GroupWorkload(in: world) : nil
+        let shares = plan.hasShares ? ShareWorkload(in: world) : nil
         timeline.run(until: plan.duration)
         timeline.trace("the faults end")
         world.isCalm = true
@@ -40,6 +41,7 @@ struct ServersRun {
         if plan.repairs.probesHealth { probeHealth() }
         comeToRest()
         if let group { converge(group) }
+        if let shares { drain(shares) }
         if plan.repairs.damagesFiles, timeline.failure == nil { probeDamage() }
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
@@ -151,6 +153,27 @@ struct ServersRun {
             try group.checkConvergence()
         }
         group.end()
+        comeToRest()
+    }
+
+    private func drain(_ shares: ShareWorkload) {
+        func wait(_ phase: String, for check: () throws(Convergence.Difference) -> Void) {
+            self.wait(atMost: Self.calmMax, phase) { _ throws(Convergence.Difference) in try check()
+            }
+        }
+        wait("after the faults", for: shares.checkDrained)
+        if shares.probesLoss {
+            cluster.loseServers(&world.random)
+            comeToRest()
+            wait("after a loss", for: shares.checkDrained)
+        }
+        if world.random.happens(percent: 30) {
+            // The leaders have to be idle, or their next write would tell them of the reset.
+            timeline.run(until: timeline.now + 1500)
+            shares.beginReset(within: 2 * Self.calmMax)
+            wait("after a reset", for: shares.checkDrained)
+        }
+        wait("in the end", for: shares.checkEnded)
         comeToRest()
     }
 

@@ -22,6 +22,7 @@ final class World {
     let transactions: TransactionLedger
     let replicas: ReplicaLedger
     let schemas: SchemaLedger
+    private(set) lazy var shares = ShareLedger(in: self)
     var random: SplitMix64
     /// Whether the faults have ended.
     var isCalm = false

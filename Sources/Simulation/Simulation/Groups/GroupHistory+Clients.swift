@@ -212,7 +212,7 @@ extension GroupHistory {
                 recover(call.client, from: fence)
             }
         case .heartbeat, .leaveGroup, .offsetFetch, .describeGroups, .listGroups, .deleteGroups,
-            .offsetDelete, .consumerHeartbeat, .describeConsumerGroups:
+            .offsetDelete, .consumerHeartbeat, .describeConsumerGroups, .shareState:
             break
         }
     }

@@ -153,7 +153,7 @@ extension GroupHistory {
                 models[Self.number(group)].partitions[Int(partition.partition)]
                     .settle(append.token)
             // These histories have no transactions, and only classic members.
-            case .pending, .consumerGroup, .consumerMember: break
+            case .pending, .consumerGroup, .consumerMember, .shareState: break
             }
         }
     }
@@ -272,7 +272,7 @@ extension GroupRequest {
         case .offsetDelete(let request): GroupHistory.number(request.groupID)
         case .deleteGroups(let request): request.groupIDs.first.map(GroupHistory.number) ?? 0
         case .consumerHeartbeat(let request): GroupHistory.number(request.groupID)
-        case .describeGroups, .describeConsumerGroups, .listGroups: 0
+        case .describeGroups, .describeConsumerGroups, .listGroups, .shareState: 0
         }
     }
 
@@ -292,6 +292,7 @@ extension GroupRequest {
         case .consumerHeartbeat(let request):
             "ConsumerGroupHeartbeat \(request.memberEpoch) of \(request.memberID)"
         case .describeConsumerGroups: "ConsumerGroupDescribe"
+        case .shareState: "ShareState"
         case .listGroups: "ListGroups"
         }
     }

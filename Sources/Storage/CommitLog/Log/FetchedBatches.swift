@@ -90,7 +90,7 @@ public final class FetchedBatches: @unchecked Sendable {
     }
 
     /// Some of the batches, in the same memory.
-    func keeping(_ kept: [Range<Int>]) -> FetchedBatches {
+    package func keeping(_ kept: [Range<Int>]) -> FetchedBatches {
         unsafe FetchedBatches(
             memory: BatchMemory(memory.bytes, keptBy: self), slices: kept, nextOffset: nextOffset,
             logStartOffset: logStartOffset, highWatermark: highWatermark,
@@ -98,7 +98,7 @@ public final class FetchedBatches: @unchecked Sendable {
     }
 
     /// The header of the batch in one of the ``slices``.
-    func header(_ slice: Range<Int>) -> BatchHeader {
+    package func header(_ slice: Range<Int>) -> BatchHeader {
         unsafe BatchHeader(reading: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))
     }
 

@@ -31,9 +31,10 @@ struct ServerReportTests {
         00000000 00000000
         00000000
         00000000
+        00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [4, 8, 12, 16, 20, 22, 24, 32, 37, 43, 44, 52]
+    private static let laterCounts = [4, 8, 12, 16, 20, 24, 26, 28, 36, 41, 47, 48, 56]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -66,15 +67,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(32))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(36))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(37))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(41))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(43))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(47))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(44))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(48))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(52))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(56))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -84,11 +85,11 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(20).suffix(16)
+            report.encoded.dropLast(24).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(28))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(36))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(32))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(40))) == self.report)
     }
 
     @Test("has the server's limits, of which the status names those above 80 %")
@@ -96,7 +97,7 @@ struct ServerReportTests {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
         #expect(
-            report.encoded.dropLast(4).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
+            report.encoded.dropLast(8).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
         #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
@@ -110,7 +111,7 @@ struct ServerReportTests {
     func issuers() {
         var report = ServerReport(time: 0)
         report.issuerFailures = [IssuerFailure(issuer: "a", reason: "b", hasKeys: true)]
-        #expect(report.encoded.suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
+        #expect(report.encoded.dropLast(4).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
         #expect(ServerReport(report.encoded)?.issuerFailures == report.issuerFailures)
     }
 

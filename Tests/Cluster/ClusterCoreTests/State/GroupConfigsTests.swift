@@ -62,8 +62,34 @@ struct GroupConfigsTests {
         }
         #expect(throws: Fault.self) { try change("g", [:], reset: ["color"]) }
         let slow = try change("g", [interval: "5000"])
-        try slow.check(against: GroupConfigs()) { _ in 5001 }
-        #expect(throws: Fault.self) { try slow.check(against: GroupConfigs()) { _ in 5000 } }
+        try slow.check(against: GroupConfigs()) { $0.shareDefault ?? "5001" }
+        #expect(throws: Fault.self) {
+            try slow.check(against: GroupConfigs()) { $0.shareDefault ?? "5000" }
+        }
+    }
+
+    @Test("a share group starts at an end, or by a duration of ISO 8601")
+    func shareStart() {
+        let valid: [String: Int64] = [
+            "P1D": 86_400_000, "PT90M": 5_400_000, "p1dt1h1m1.5s": 90_061_500, "PT0S": 0,
+        ]
+        for (text, age) in valid { #expect(ShareStart("by_duration:" + text) == .age(age)) }
+        for text in [
+            "", "P", "PT", "P1M", "P1DT", "P1T1H", "PT1", "-PT1H", "PT1.5H", "P99999999999999D",
+        ] {
+            #expect(ShareStart("by_duration:" + text) == nil, "\(text)")
+        }
+    }
+
+    @Test("the backoff doubles up to its maximum, at any number of deliveries")
+    func backoff() throws {
+        var configs = GroupConfigs()
+        try configs.apply(change("g", [GroupConfigKey.backoff.rawValue: "100000"]))
+        let settings = ShareSettings(of: "g", in: configs)
+        #expect(
+            [1, 2, 3, .max].map(settings.backoff(afterDeliveries:)) == [
+                100_000, 200_000, 300_000, 300_000,
+            ])
     }
 
     @Test("at the limit of groups, existing ones can still change")

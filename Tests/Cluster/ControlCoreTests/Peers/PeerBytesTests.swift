@@ -98,7 +98,7 @@ struct PeerBytesTests {
             00000000 00000000 00000000 00000001 00000002 00 00000000 00000000 00000000 0000
             """
         // Earlier releases ignore the shared settings, and all fields after them.
-        let golden = GoldenPayload(earlier + "0000 00000000 00000000 00000000 00000000 00000000")
+        let golden = GoldenPayload(earlier + "0000" + String(repeating: "00000000", count: 6))
         #expect(ReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
             #expect(ReportCall.Response(decoding: bytes)?.report == report)
@@ -107,6 +107,7 @@ struct PeerBytesTests {
         let topic = TopicID(high: 1, low: 2)
         troubled.cleaningFailures = [.init(topic: topic, partition: 3, reason: "full")]
         troubled.delayedPurges = [.init(topic: topic, partition: 4, servers: [5, 6])]
+        troubled.deadLetterFailures = [.init(group: "g", reason: "missing")]
         #expect(ServerReport(troubled.encoded) == troubled)
         for bytes in golden.truncations + golden.corruptions {
             guard let encoded = ReportCall.Response(decoding: bytes)?.encoded else { continue }

@@ -27,9 +27,9 @@ struct ApiKeyTests {
         #expect(ApiKey.apiVersions.requestHeaderVersion(for: 3) == 2)
     }
 
-    @Test("no key of other brokers or of share groups is listed")
+    @Test("no key of other brokers or of Streams groups is listed")
     func unlisted() {
-        for key in [4, 5, 6, 7, 71, 76] as [Int16] {
+        for key in [4, 5, 6, 7, 71, 83, 88] as [Int16] {
             #expect(ApiKey(rawValue: key) == nil)
         }
     }

@@ -28,6 +28,10 @@ enum RequestSamples {
             try await askForGroup(key, &session)
         case .consumerGroupHeartbeat, .consumerGroupDescribe:
             try await askForConsumerGroup(key, &session)
+        case .shareGroupHeartbeat, .shareGroupDescribe, .shareFetch, .shareAcknowledge:
+            try await ShareSamples.askAsMember(key, &session)
+        case .describeShareGroupOffsets, .alterShareGroupOffsets, .deleteShareGroupOffsets:
+            try await ShareSamples.askForOffsets(key, &session)
         case .createTopics, .deleteTopics, .deleteRecords, .createPartitions, .describeConfigs,
             .alterConfigs, .incrementalAlterConfigs, .describeTopicPartitions:
             try await askForTopic(key, &session)

@@ -56,6 +56,8 @@ struct PeerBytesTests {
         case .redeem: check(kind: 18, RedeemCall(bytes: [1, 2]), "0102", .init(bytes: [3]), "03")
         case .transactionSteps: try checkTransactionSteps()
         case .transactionStates: try checkTransactionStates()
+        // ShareCoreTests has these.
+        case .shareState, .resumeShare, .deadLetters: break
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
             .defaults, .leaders, .stopPhase, .stopPermit, .files:

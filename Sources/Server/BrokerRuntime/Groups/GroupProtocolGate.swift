@@ -5,16 +5,21 @@ internal import ControlCore
 internal import Faults
 internal import Synchronization
 
-/// Holds heartbeats of the consumer protocol back until this server may store its facts.
+/// Holds the requests of a group protocol back until this server may store its facts.
 ///
 /// Any thread may call.
-final class ConsumerProtocolGate: Sendable {
+final class GroupProtocolGate: Sendable {
+    private let name: String
+    private let level: UInt16
     private let control: ControlPlane
     private let view: SharedView
     private let hasPeers: Bool
     private let isOpen = Atomic(false)
 
-    init(_ control: ControlPlane, _ view: SharedView, hasPeers: Bool) {
+    init(_ name: String, level: UInt16, _ control: ControlPlane, _ view: SharedView, hasPeers: Bool)
+    {
+        self.name = name
+        self.level = level
         self.control = control
         self.view = view
         self.hasPeers = hasPeers
@@ -25,7 +30,7 @@ final class ConsumerProtocolGate: Sendable {
     /// - Returns: `false` if the client should retry.
     func open() async throws(HeartbeatRefusal) -> Bool {
         if isOpen.load(ordering: .acquiring) { return true }
-        let level = ClusterState.consumerGroupsLevel
+        let (name, level) = (name, level)
         do throws(Fault) {
             // A refusal is fatal to a consumer, so it must not come from stale metadata, nor just
             // before the controller raises the level.
@@ -36,7 +41,7 @@ final class ConsumerProtocolGate: Sendable {
             }
             try await control.request {
                 (node: ControlNode, reply: @escaping Completion<Void>) throws(Fault) in
-                try node.groups.enableConsumerProtocol()
+                try node.groups.enable(name, level: level)
                 reply(.success(()))
             }
         } catch {

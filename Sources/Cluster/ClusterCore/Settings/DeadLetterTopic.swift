@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Faults
+
+/// The conditions under which a topic takes the dead letters of share groups (KIP-1191).
+package enum DeadLetterTopic {
+    package static let defaultPrefix = "dlq."
+    static let setting = "errors.deadletterqueue.group.enable"
+
+    /// Returns the topic with a name, or throws the reason why it takes no dead letters.
+    @discardableResult
+    package static func find(
+        _ name: String, in state: ClusterState, prefix: String
+    ) throws(Fault) -> ClusterState.Topic {
+        guard name.hasPrefix(prefix), !TopicName.isInternal(name) else {
+            throw Fault(
+                .invalidSetting,
+                "the dead-letter topic \(name) must begin with \(TopicName.quoted(prefix)) and not "
+                    + "be internal")
+        }
+        guard let topic = state.topic(name) else {
+            throw Fault(
+                .invalidSetting, "the dead-letter topic \(name) does not exist",
+                hint: "Create it with \(setting)=true.")
+        }
+        guard topic.overrides.contains(TopicOverride(name: setting, value: "true")) else {
+            throw Fault(
+                .invalidSetting, "the dead-letter topic \(name) does not have \(setting)=true")
+        }
+        return topic
+    }
+}

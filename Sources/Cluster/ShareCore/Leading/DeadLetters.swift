@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import CommitLog
+package import GroupCore
+package import Records
+
+/// The dead letters for archiving records of one share partition (KIP-1191).
+package struct DeadLetters: Sendable {
+    /// The largest batch with a copy of a record, in bytes.
+    private static let copySizeMax = 8 << 20
+    /// The size from which a batch takes no further letter.
+    private static let batchSize = 256 << 10
+
+    package let key: ShareKey
+    /// The name of the dead-letter topic.
+    package let target: String
+    let source: String
+    let copiesRecords: Bool
+    /// Ascending, and not empty.
+    let spans: [ShareState.Span]
+
+    /// The letters for the first records, and the offset after the last of these.
+    package struct Batch: Sendable {
+        package var call: DeadLettersCall
+        package var end: Int64
+    }
+
+    /// The bytes that building a batch takes: the read, the copied records, the batch and its call.
+    package func footprint(sizeMax: Int) -> Int {
+        guard !copiesRecords else { return 4 * min(sizeMax, Self.copySizeMax) }
+        return 3 * min(Self.batchSize, spans.reduce(0) { $0 + $1.offsets.count } * overhead)
+    }
+
+    /// An upper bound of a letter's size without key and value.
+    private var overhead: Int { 400 + source.utf8.count + key.group.utf8.count }
+
+    /// Builds one batch for the target; blocks if it copies records.
+    ///
+    /// - Parameter sizeMax: The target's limit for a batch, in bytes.
+    package func batch(
+        for topic: GroupTopic, sizeMax: Int, from log: LogSnapshot, inflatedSizeMax: Int,
+        at time: Timestamp
+    ) throws(LogError) -> Batch {
+        let first = Offset(spans[0].offsets.lowerBound)
+        let copyRoom = min(sizeMax, Self.copySizeMax) - BatchHeader.size - overhead
+        var originals = Originals()
+        if copiesRecords {
+            originals = try read(from: first, of: log, sizeMax: copyRoom, inflatedSizeMax)
+        }
+        var (builder, end) = (BatchBuilder(), first.rawValue)
+        for (offset, span) in spans.lazy.flatMap({ span in span.offsets.lazy.map { ($0, span) } }) {
+            let record = originals.records[offset]
+            let size =
+                builder.size + overhead + (record?.key?.count ?? 0) + (record?.value?.count ?? 0)
+            guard builder.isEmpty || offset < originals.end && size <= min(sizeMax, Self.batchSize)
+            else { break }
+            var message = span.status == .rejected ? Self.rejected : Self.exhausted
+            if copiesRecords, record == nil {
+                let reason = originals.large.contains(offset) ? "is too large" : "has expired"
+                message += " The record \(reason), and was not copied."
+            }
+            builder.append(
+                key: record?.key, value: record?.value,
+                headers: headers(offset, span.deliveries, message), timestamp: time)
+            end = offset + 1
+        }
+        let number = key.partition.partition % Int32(topic.partitionCount)
+        let bytes = withExtendedLifetime(builder.finish()) { unsafe Array($0.bytes) }
+        return Batch(
+            call: DeadLettersCall(
+                target: GroupPartition(topicID: topic.id, partition: number), batch: bytes),
+            end: end)
+    }
+
+    // Applications compare the message with these values of Kafka's.
+    private static let rejected = "Offset rejected by client."
+    private static let exhausted = "Offset delivery count exceeded the threshold."
+
+    private func headers(_ offset: Int64, _ deliveries: Int16, _ message: String) -> [Record.Header]
+    {
+        let fields: [(String, String)] = [
+            ("topic", source), ("partition", "\(key.partition.partition)"), ("offset", "\(offset)"),
+            ("group", key.group), ("delivery.count", "\(deliveries)"), ("message", message),
+        ]
+        return fields.map { Record.Header("__dlq.errors.\($0)", Array($1.utf8)) }
+    }
+
+    // MARK: Copies
+
+    /// The archiving records before an offset; retention or compaction has removed all others.
+    private struct Originals {
+        var end = Int64.max
+        var records: [Int64: Record] = [:]
+        var large: Set<Int64> = []
+    }
+
+    private func read(
+        from first: Offset, of log: LogSnapshot, sizeMax: Int, _ inflatedSizeMax: Int
+    ) throws(LogError) -> Originals {
+        guard first >= log.logStartOffset else {
+            return Originals(end: log.logStartOffset.rawValue)
+        }
+        let batches = try log.read(from: first, bytesMax: Self.batchSize, verifying: true).batches
+        var found = Originals(end: batches.nextOffset.rawValue)
+        var (rest, total) = (spans[...], 0)
+        do throws(BatchError) {
+            try batches.forEachRecord(inflatedSizeMax: inflatedSizeMax) { offset, size in
+                rest = rest.drop { $0.offsets.upperBound <= offset.rawValue }
+                guard rest.first?.offsets.contains(offset.rawValue) == true else { return false }
+                if size > sizeMax { found.large.insert(offset.rawValue) } else { total += size }
+                return size <= sizeMax
+            } _: { record in
+                found.records[record.offset.rawValue] = record
+                if total >= Self.batchSize { found.end = record.offset.rawValue + 1 }
+                return total < Self.batchSize
+            }
+        } catch {
+            throw .unusable(
+                path: source, reason: "the record at offset \(first) cannot be read: \(error)")
+        }
+        return found
+    }
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import DequeModule
+internal import Faults
+internal import GroupCore
+
+/// Orders the writes of a share partition's state, and the callers that wait for them.
+///
+/// One write is in flight, and later changes share the next. Each has the whole state, so the write
+/// after a failed one makes up for it.
+struct StateWriter {
+    typealias Callback = (Fault?) -> Void
+
+    /// Milliseconds before a failed write is repeated.
+    static let retryDelay: Int64 = 100
+    /// Milliseconds for which a caller waits; less than the request timeouts of clients.
+    static let waitMax: Int64 = 15_000
+
+    /// The last state that is known to be durable.
+    var durable = ShareState(start: 0)
+    /// Whether the last write has failed.
+    private(set) var hasFailed = false
+    private var sequence: UInt64 = 0
+    private var isWriting = false
+    private var dueTime = Int64.max
+    private var pauseEnd = Int64.min
+    private var waiters: Deque<(sequence: UInt64, deadline: Int64, callback: Callback)> = []
+
+    var isIdle: Bool { !isWriting && dueTime == .max }
+
+    /// The next time at which a write begins or a wait ends.
+    var deadline: Int64 {
+        min(isWriting ? .max : max(dueTime, pauseEnd), waiters.first?.deadline ?? .max)
+    }
+
+    /// Asks for a write no later than at a time, and returns its least sequence.
+    @discardableResult
+    mutating func request(at time: Int64) -> UInt64 {
+        dueTime = min(dueTime, time)
+        return sequence + 1
+    }
+
+    /// Calls back once the changes so far are durable, or with the reason why that is unknown.
+    mutating func wait(at now: Int64, then callback: @escaping Callback) {
+        waiters.append((request(at: now), now + Self.waitMax, callback))
+    }
+
+    /// Returns the state to write, if a write is due.
+    mutating func begin(_ records: SharePartition, at now: Int64) -> ShareState? {
+        guard !isWriting, max(dueTime, pauseEnd) <= now else { return nil }
+        (isWriting, dueTime, sequence) = (true, .max, sequence + 1)
+        var state = durable
+        (state.sequence, state.term) = (sequence, durable.leaderTerm)
+        records.store(in: &state)
+        return state
+    }
+
+    /// Ends the write with its state, or with `nil` if that is not known to be durable.
+    mutating func end(_ written: ShareState?, at now: Int64) {
+        precondition(isWriting, "no write of the share state is in flight")
+        (isWriting, hasFailed) = (false, written == nil)
+        if let written {
+            durable = written
+        } else {
+            (dueTime, pauseEnd) = (now, now + Self.retryDelay)
+        }
+    }
+
+    /// Removes the next caller whose wait is over.
+    mutating func takeWaiter(at now: Int64) -> (callback: Callback, isDurable: Bool)? {
+        guard let first = waiters.first else { return nil }
+        let isDurable = first.sequence <= durable.sequence
+        return isDurable || first.deadline <= now
+            ? (waiters.removeFirst().callback, isDurable) : nil
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import GroupCore
+
+/// The state that the sessions and leaders of a node share: host, timers, memory, loaded partitions.
+final class ShareContext {
+    unowned let host: any ShareHost
+    let agenda = Agenda()
+    let footprintMax: Int
+    /// An estimate of the memory of all sessions and leaders, in bytes.
+    var footprint = 0
+    /// The same for the records in flight, which have a part of the limit to themselves.
+    var recordFootprint = 0
+    /// The reasons why dead letters cannot be written.
+    var blocked: [ShareKey: String] = [:]
+    private var configs = GroupConfigs()
+    /// Rises with each change of a group's settings.
+    private(set) var configsVersion = 0
+    /// The leaders of each partition, one for each group, oldest first.
+    private var leaders: [GroupPartition: [ShareLeader]] = [:]
+
+    init(_ host: any ShareHost, footprintMax: Int) {
+        self.host = host
+        self.footprintMax = footprintMax
+    }
+
+    var now: Int64 { host.time.milliseconds }
+
+    /// Whether sessions and leaders may grow.
+    func admits(_ bytes: Int) -> Bool {
+        bytes <= 0 || bytes <= ShareNode.admissionLimit(of: footprintMax) - footprint
+    }
+
+    /// The bytes that are left for records in flight.
+    var recordRoom: Int {
+        max(0, footprintMax - ShareNode.admissionLimit(of: footprintMax) - recordFootprint)
+    }
+
+    // MARK: Settings
+
+    func settings(of group: String) -> ShareSettings { ShareSettings(of: group, in: configs) }
+
+    /// Passes changed settings on to the leaders.
+    func followSettings() {
+        let current = host.groupConfigs
+        let hasChanged = current != configs
+        // Even an equal value: the next comparison then finds the same storage.
+        configs = current
+        guard hasChanged else { return }
+        configsVersion += 1
+        for leader in allLeaders {
+            leader.followSettings()
+        }
+    }
+
+    // MARK: Leaders
+
+    var allLeaders: [ShareLeader] { leaders.values.joined().sorted { $0.id < $1.id } }
+
+    func leaders(of partition: GroupPartition) -> [ShareLeader] { leaders[partition] ?? [] }
+
+    func leader(of key: ShareKey) -> ShareLeader? {
+        leaders[key.partition]?.first { $0.key == key }
+    }
+
+    /// Returns the leader of a share partition, which begins to load if it is new.
+    func open(_ key: ShareKey) throws(Fault) -> ShareLeader {
+        if let leader = leader(of: key) { return leader }
+        let log = try host.log(of: key.partition)
+        guard admits(ShareLeader.baseSize(of: key)) else {
+            throw Fault(.overloaded, "the share groups have used up memory.share_groups")
+        }
+        if leaders[key.partition] == nil { host.watch(key.partition, true) }
+        let leader = ShareLeader(key, log, self)
+        leaders[key.partition, default: []].append(leader)
+        return leader
+    }
+
+    func remove(_ leader: ShareLeader) {
+        let partition = leader.key.partition
+        agenda.remove(leader.id)
+        blocked[leader.key] = nil
+        leaders[partition]?.removeAll { $0 === leader }
+        guard leaders[partition]?.isEmpty == true else { return }
+        leaders[partition] = nil
+        host.watch(partition, false)
+    }
+}

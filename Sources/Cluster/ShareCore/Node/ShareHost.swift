@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import CommitLog
+package import ControlCore
+package import Faults
+package import GroupCore
+package import Records
+
+/// The server around a ``ShareNode``: its clocks, metadata, logs and calls to other servers.
+///
+/// Each completion runs once, on the node's thread, after the call has returned and before an
+/// ``ShareNode/endTurn()``.
+package protocol ShareHost: AnyObject {
+    var time: GroupTime { get }
+    /// The settings of all groups, as far as this server has applied the metadata.
+    var groupConfigs: GroupConfigs { get }
+
+    /// The state of a partition; throws unless this server leads it.
+    func log(of partition: GroupPartition) throws(Fault) -> ShareLog
+    /// Begins or ends calls of ``ShareNode/noteChange(of:)`` whenever that state changes.
+    func watch(_ partition: GroupPartition, _ isWatched: Bool)
+
+    /// Applies all changes of the metadata that were acknowledged before the call.
+    func catchUp(then completion: @escaping Completion<Void>)
+    /// Asks a majority of the replicas whether this server still leads a partition.
+    func confirmLeadership(
+        of partition: GroupPartition, then completion: @escaping Completion<Void>)
+
+    /// Reads with markers and aborted batches; all reads but one may be empty for lack of memory.
+    func read(
+        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void)
+    /// Finds an offset in a log, with a query that may block and decompress.
+    func find(
+        in partition: GroupPartition,
+        _ query:
+            @escaping @Sendable (LogSnapshot, _ inflatedSizeMax: Int) throws(LogError) -> Offset,
+        then completion: @escaping Completion<Offset>)
+
+    /// Calls the coordinator of a group.
+    func call(
+        _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>)
+    /// Checks the target, and appends one batch of dead letters; the result is the batch's end.
+    func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>)
+}
+
+/// A partition that this server leads, at one moment.
+package struct ShareLog: Sendable {
+    let topic: String
+    let term: Term
+    /// From the log start to the high watermark.
+    let bounds: Range<Offset>
+    let lastStableOffset: Offset
+
+    package init(topic: String, term: Term, bounds: Range<Offset>, lastStableOffset: Offset) {
+        self.topic = topic
+        self.term = term
+        self.bounds = bounds
+        self.lastStableOffset = lastStableOffset
+    }
+}
+
+/// A read of whole batches for a share consumer.
+package struct ShareRead: Sendable {
+    package var partition: GroupPartition
+    package var offset: Offset
+    package var bytesMax: Int
+    package var isolation: Isolation
+}
+
+extension ShareSettings {
+    var isolation: Isolation { readsCommitted ? .committed : .uncommitted }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+internal import Faults
+package import GroupCore
+
+/// The share sessions of a server, and the share partitions that it leads.
+///
+/// One thread owns it. After inputs and completions, and no later than at ``nextDeadline``, that thread
+/// calls ``endTurn()``.
+package final class ShareNode {
+    private struct SessionKey: Hashable {
+        var group: HashedID
+        var member: HashedID
+        var principal: HashedID
+    }
+
+    /// The longest id of a group or a member, in bytes.
+    private static let idSizeMax = 1024
+
+    private let context: ShareContext
+    // Only for lookups: their order differs in each process.
+    private var sessions: [SessionKey: ShareSession] = [:]
+    /// The sessions that each connection has opened; others can only acknowledge in them.
+    private var opened: [UInt64: [SessionKey]] = [:]
+
+    /// A node without sessions; the host must outlive it, and it must outlive its completions.
+    ///
+    /// - Parameter footprintMax: The limit of ``footprint``.
+    package init(_ host: any ShareHost, footprintMax: Int) {
+        context = ShareContext(host, footprintMax: footprintMax)
+    }
+
+    /// An estimate of the memory of all sessions, states and locks, in bytes.
+    package var footprint: Int { context.footprint + context.recordFootprint }
+
+    /// The part of it that sessions and partitions take.
+    package var admittedFootprint: Int { context.footprint }
+
+    /// The limit of ``admittedFootprint``; the rest is left to records in flight.
+    package static func admissionLimit(of footprintMax: Int) -> Int { footprintMax / 4 * 3 }
+
+    /// The monotonic time of the next timer; `nil` if none runs.
+    package var nextDeadline: Int64? { context.agenda.nextDeadline }
+
+    /// The groups whose dead letters cannot be written, ascending, with one reason each.
+    package var deadLetterFailures: [DeadLetterFailure] {
+        guard !context.blocked.isEmpty else { return [] }
+        return Dictionary(context.blocked.map { ($0.key.group, $0.value) }, uniquingKeysWith: min)
+            .sorted { $0.key < $1.key }.map { DeadLetterFailure(group: $0.key, reason: $0.value) }
+    }
+
+    package func endTurn() {
+        context.followSettings()
+        context.agenda.run(at: context.now)
+    }
+
+    // MARK: Clients
+
+    /// Handles a request, and responds once.
+    package func receive(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void) {
+        context.followSettings()
+        let key = SessionKey(
+            group: HashedID(request.group), member: HashedID(request.member),
+            principal: HashedID(request.principal))
+        do throws(ShareError) {
+            if request.epoch == ShareRequest.openingEpoch { try open(key, for: request) }
+            guard let session = sessions[key],
+                request.fetch == nil || request.connection == session.connection
+            else { throw .sessionNotFound }
+            try session.begin(request, then: respond)
+            if request.epoch == ShareRequest.closingEpoch { close(key) }
+        } catch {
+            if error == .sessionLimitReached { close(key) }
+            respond(ShareResponse(error: error))
+        }
+    }
+
+    private func open(_ key: SessionKey, for request: ShareRequest) throws(ShareError) {
+        guard [request.group, request.member].allSatisfy({ 1...Self.idSizeMax ~= $0.utf8.count })
+        else {
+            throw .invalid("the ids of group and member must have 1 to \(Self.idSizeMax) bytes")
+        }
+        guard request.fetch != nil else { throw .invalidSessionEpoch }
+        guard request.partitions.values.allSatisfy(\.isEmpty) else {
+            throw .invalid("the request that opens a share session cannot acknowledge records")
+        }
+        close(key)
+        sessions[key] = ShareSession(for: request, context)
+        opened[request.connection, default: []].append(key)
+    }
+
+    private func close(_ key: SessionKey) {
+        guard let session = sessions.removeValue(forKey: key) else { return }
+        opened[session.connection]?.removeAll { $0 == key }
+        if opened[session.connection]?.isEmpty == true { opened[session.connection] = nil }
+        session.close()
+    }
+
+    /// Closes the sessions of a connection that has ended, and releases their records.
+    package func disconnect(_ connection: UInt64) {
+        for key in opened.removeValue(forKey: connection) ?? [] { close(key) }
+    }
+
+    /// Ends the fetches in the sessions of a connection without records.
+    package func interrupt(_ connection: UInt64) {
+        for key in opened[connection] ?? [] { sessions[key]?.endFetch() }
+    }
+
+    // MARK: The server
+
+    /// Responds to all requests; no completion may run afterwards.
+    package func stop() {
+        for leader in context.allLeaders { leader.end(because: .stopping) }
+        for connection in opened.keys.sorted() { disconnect(connection) }
+    }
+
+    /// Notes that ``ShareHost/log(of:)`` of a watched partition has changed.
+    package func noteChange(of partition: GroupPartition) {
+        for leader in context.leaders(of: partition) { leader.wake() }
+    }
+
+    /// Loads a share partition, or confirms its state, since its coordinator has work for the leader.
+    package func resume(_ key: ShareKey) {
+        // After a failure the coordinator asks again.
+        _ = try? context.open(key).confirm()
+    }
+}

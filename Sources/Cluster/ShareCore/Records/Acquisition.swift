@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Consecutive offsets that a member has locked.
+package struct AcquiredRecords: Sendable, Equatable {
+    package var offsets: Range<Int64>
+    /// The number of this delivery, from 1.
+    package var deliveryCount: Int16
+}
+
+/// The records that one response takes, over all of its partitions.
+struct Acquisition {
+    let owner: UInt64
+    let lockEnd: Int64
+    var recordsMax: Int
+    /// Whether ``recordsMax`` holds within a batch too.
+    let isExact: Bool
+    var bytesLeft: Int
+    var recordCount = 0
+    /// The records of the present partition.
+    var acquired: [AcquiredRecords] = []
+
+    /// Whether the response has room for a batch; the first may have any size.
+    func takes(size: Int) -> Bool {
+        recordCount < recordsMax && (recordCount == 0 || size <= bytesLeft)
+    }
+
+    mutating func add(_ offsets: Range<Int64>, deliveryCount: Int16) {
+        recordCount += offsets.count
+        guard let last = acquired.last, last.offsets.upperBound == offsets.lowerBound,
+            last.deliveryCount == deliveryCount
+        else {
+            return acquired.append(AcquiredRecords(offsets: offsets, deliveryCount: deliveryCount))
+        }
+        acquired[acquired.count - 1].offsets = last.offsets.lowerBound..<offsets.upperBound
+    }
+}

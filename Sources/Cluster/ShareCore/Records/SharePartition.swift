@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import GroupCore
+
+/// The records of a partition as one share group sees them.
+///
+/// ```
+///         ┌──── backoff ends ──── delayed ◀── released, or the lock expires
+///         ▼                                     │
+/// ──▶ available ───────────────────────────▶ acquired ──accepted──▶ finished
+///                                               │                      ▲
+///               rejected, or the last delivery  └──▶ archiving ────────┘ dead letter
+/// ```
+///
+/// Only records in flight are kept, so their limit bounds the state. Invariant: an offset below ``end``
+/// that no span has is finished, and never gets a span again.
+struct SharePartition: Sendable {
+    /// Offsets that a read should cover.
+    struct Offer {
+        var offsets: Range<Int64>
+        /// Whether the record must be the only one in its response.
+        var isAlone = false
+        /// Whether the records were delivered before; others may wait behind them.
+        var isRepeat = false
+    }
+
+    var settings: ShareSettings
+    /// The first offset that was never delivered or skipped.
+    private(set) var end: Int64
+    private(set) var spans = SpanList()
+    private(set) var counts: ShareState.Counts
+
+    /// Restores a stored state; backoffs begin again.
+    ///
+    /// - Parameter cut: The first offset that may have been given to another record since.
+    init(_ stored: ShareState, cutAt cut: Int64, _ settings: ShareSettings, at now: Int64) {
+        self.settings = settings
+        (end, counts) = (min(stored.end, cut), stored.counts)
+        for span in stored.spans {
+            var state = SpanList.State(status: span.status, deliveries: span.deliveries)
+            if span.status == .delayed {
+                state.deadline = now + settings.backoff(afterDeliveries: span.deliveries)
+            }
+            spans.append(span.offsets.clamped(to: 0..<end), state)
+        }
+    }
+
+    /// Copies the durable part of the state; locks are not in it.
+    func store(in state: inout ShareState) {
+        (state.end, state.counts) = (end, counts)
+        state.spans = spans.all.map {
+            ShareState.Span($0.offsets, $0.state.status, deliveries: $0.state.deliveries)
+        }
+    }
+
+    /// The earliest end of a lock or a backoff.
+    var deadline: Int64 { spans.all.reduce(.max) { min($0, $1.state.deadline) } }
+
+    // MARK: Acquiring
+
+    /// The next records to deliver; `nil` if there are none.
+    ///
+    /// - Parameters:
+    ///   - readEnd: The end of the readable records.
+    ///   - countMax: The most records that may be in flight.
+    func offer(before readEnd: Int64, countMax: Int) -> Offer? {
+        let returned = spans.all.lazy.filter {
+            $0.state.isDeliverable && $0.offsets.lowerBound < readEnd
+        }
+        if let first = returned.first, let last = returned.last {
+            let (start, isAlone) = (first.offsets.lowerBound, goesAlone(first.state))
+            return Offer(
+                offsets: start..<(isAlone ? start + 1 : last.offsets.upperBound), isAlone: isAlone,
+                isRepeat: true)
+        }
+        let count = min(readEnd - end, Int64(countMax - spans.recordCount))
+        return count > 0 ? Offer(offsets: end..<(end + count)) : nil
+    }
+
+    /// The last two deliveries are made alone, so that a poison record fails no other one.
+    private func goesAlone(_ state: SpanList.State) -> Bool {
+        state.deliveries > 0 && state.deliveries >= settings.deliveryLimit - 2
+    }
+
+    /// Finishes offsets that have no record to deliver, unless they are acquired or archiving.
+    @discardableResult
+    mutating func skip(_ offsets: Range<Int64>) -> Bool {
+        let movesEnd = offsets.contains(end)
+        if movesEnd { end = offsets.upperBound }
+        let hasChanged = spans.update(offsets) {
+            $0.state.owner != nil || $0.state.status.isArchiving ? $0.state : nil
+        }
+        return hasChanged || movesEnd
+    }
+
+    /// Locks records of one batch; returns whether it has locked any.
+    mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
+        -> Bool
+    {
+        let before = acquisition.recordCount
+        // The limit of a response that takes whole batches applies between them.
+        let wanted = acquisition.isExact ? acquisition.recordsMax : .max
+        func lock(_ offsets: Range<Int64>, deliveries: Int16) -> SpanList.State {
+            acquisition.add(offsets, deliveryCount: deliveries + 1)
+            return .init(
+                deliveries: deliveries, owner: acquisition.owner, deadline: acquisition.lockEnd)
+        }
+        for span in spans.overlapping(batch) where span.state.isDeliverable {
+            let isAlone = goesAlone(span.state)
+            guard !isAlone || acquisition.recordCount == 0 else { continue }
+            let taken = span.offsets.clamped(to: batch).prefix(
+                isAlone ? 1 : wanted - acquisition.recordCount)
+            spans.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
+            guard isAlone else { continue }
+            acquisition.recordsMax = 1
+            return true
+        }
+        let room = min(countMax - spans.recordCount, wanted - acquisition.recordCount)
+        if batch.contains(end), room > 0 {
+            let taken = (end..<batch.upperBound).prefix(room)
+            spans.append(taken, lock(taken, deliveries: 0))
+            end = taken.upperBound
+        }
+        return acquisition.recordCount > before
+    }
+
+    // MARK: Ending deliveries
+
+    /// Applies all acknowledgements of a session, or none.
+    mutating func acknowledge(_ runs: [Acknowledgement.Run], by owner: UInt64, at now: Int64)
+        throws(ShareError)
+    {
+        for run in runs where run.kind != .gap {
+            let heldCount = spans.overlapping(run.offsets).reduce(0) {
+                $0 + ($1.state.owner == owner ? $1.offsets.clamped(to: run.offsets).count : 0)
+            }
+            guard heldCount == run.offsets.count else {
+                throw .invalidRecordState(
+                    "the member does not hold the offsets \(run.offsets.lowerBound) to "
+                        + "\(run.offsets.upperBound - 1): their lock has ended")
+            }
+            guard run.kind != .renew || settings.allowsRenewal else {
+                throw .invalidRecordState("\(GroupConfigKey.lockRenewal.rawValue) is false")
+            }
+        }
+        for run in runs { endLocks(run.offsets, as: run.kind, at: now) { $0.owner == owner } }
+    }
+
+    /// Releases the records of a session; returns whether it had any.
+    mutating func release(of owner: UInt64, at now: Int64) -> Bool {
+        endLocks(0..<end, as: .release, at: now) { $0.owner == owner }
+    }
+
+    /// Ends the locks and backoffs that are due; returns whether any were.
+    mutating func expire(at now: Int64) -> Bool {
+        guard deadline <= now else { return false }
+        endLocks(0..<end, as: .release, at: now) { $0.owner != nil && $0.deadline <= now }
+        spans.update {
+            $0.state.deadline <= now ? .init(deliveries: $0.state.deliveries) : $0.state
+        }
+        return true
+    }
+
+    @discardableResult
+    private mutating func endLocks(
+        _ offsets: Range<Int64>, as kind: Acknowledgement.Kind, at now: Int64,
+        where isSelected: (SpanList.State) -> Bool
+    ) -> Bool {
+        spans.update(offsets) { span in
+            guard isSelected(span.state) else { return span.state }
+            var state = SpanList.State(deliveries: min(span.state.deliveries + 1, .max - 1))
+            switch kind {
+            case .accept, .gap: return nil
+            case .renew:
+                state = span.state
+                state.deadline = now + settings.lockDuration
+            case .reject:
+                state.status = .rejected
+                counts.rejected &+= UInt64(span.offsets.count)
+            case .release where state.deliveries >= settings.deliveryLimit:
+                state.status = .exhausted
+                counts.exhausted &+= UInt64(span.offsets.count)
+            case .release:
+                let backoff = settings.backoff(afterDeliveries: state.deliveries)
+                if backoff > 0 { (state.status, state.deadline) = (.delayed, now + backoff) }
+            }
+            return state.status.isArchiving && settings.deadLetterTopic == nil ? nil : state
+        }
+    }
+
+    /// Finishes the archiving records among some offsets.
+    mutating func archive(_ offsets: Range<Int64>, hasDeadLetters: Bool) {
+        let before = spans.recordCount
+        spans.update(offsets) { $0.state.status.isArchiving ? nil : $0.state }
+        if hasDeadLetters { counts.deadLetters &+= UInt64(before - spans.recordCount) }
+    }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import GroupCore
+
+/// The records in flight of a share partition, as ranges of offsets with one state each.
+///
+/// Invariant: the spans are ascending and not empty, and two that touch have different states.
+struct SpanList: Sendable {
+    struct State: Sendable, Equatable {
+        var status = ShareState.Status.available
+        /// The number of deliveries that have ended.
+        var deliveries: Int16 = 0
+        /// The session that has acquired the records.
+        var owner: UInt64?
+        /// The end of the lock or of the backoff.
+        var deadline = Int64.max
+
+        var isDeliverable: Bool { status == .available && owner == nil }
+    }
+
+    struct Span: Sendable {
+        var offsets: Range<Int64>
+        var state: State
+    }
+
+    private(set) var all: [Span] = []
+    private(set) var recordCount = 0
+
+    /// The spans that have any of some offsets.
+    func overlapping(_ offsets: Range<Int64>) -> ArraySlice<Span> {
+        let first = all.partitionPoint { $0.offsets.upperBound <= offsets.lowerBound }
+        return all[first...].prefix { $0.offsets.overlaps(offsets) }
+    }
+
+    /// Adds records behind all others.
+    mutating func append(_ offsets: Range<Int64>, _ state: State) {
+        guard !offsets.isEmpty else { return }
+        recordCount += offsets.count
+        guard let last = all.last else { return all.append(Span(offsets: offsets, state: state)) }
+        precondition(last.offsets.upperBound <= offsets.lowerBound, "\(offsets) is in flight twice")
+        if last.offsets.upperBound == offsets.lowerBound, last.state == state {
+            all[all.count - 1].offsets = last.offsets.lowerBound..<offsets.upperBound
+        } else {
+            all.append(Span(offsets: offsets, state: state))
+        }
+    }
+
+    /// Replaces the states of the records among some offsets; `nil` finishes them.
+    ///
+    /// - Returns: Whether any state has changed.
+    @discardableResult
+    mutating func update(_ offsets: Range<Int64> = 0..<Int64.max, _ change: (Span) -> State?)
+        -> Bool
+    {
+        let found = overlapping(offsets).indices
+        guard !found.isEmpty else { return false }
+        // With the neighbours, which may merge with the changed spans.
+        let places = max(0, found.lowerBound - 1)..<min(all.count, found.upperBound + 1)
+        var (new, hasChanged) = (SpanList(), false)
+        for span in all[places] {
+            recordCount -= span.offsets.count
+            let part = offsets.clamped(to: span.offsets)
+            let state = part.isEmpty ? span.state : change(Span(offsets: part, state: span.state))
+            hasChanged = hasChanged || state != span.state
+            new.append(span.offsets.lowerBound..<part.lowerBound, span.state)
+            if let state { new.append(part, state) }
+            new.append(part.upperBound..<span.offsets.upperBound, span.state)
+        }
+        recordCount += new.recordCount
+        all.replaceSubrange(places, with: new.all)
+        return hasChanged
+    }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+
+/// The outcomes of consecutive records, as a member reports them.
+package struct Acknowledgement: Sendable, Equatable {
+    /// The outcomes, with Kafka's numbers.
+    package enum Kind: Int8, Sendable {
+        /// Compaction has removed the record from its batch.
+        case gap = 0
+        case accept = 1
+        case release = 2
+        case reject = 3
+        case renew = 4
+    }
+
+    /// Valid offsets with one outcome.
+    struct Run: Equatable {
+        var offsets: Range<Int64>
+        var kind: Kind
+    }
+
+    private let first: Int64
+    private let last: Int64
+    private let kinds: [Int8]
+
+    /// Takes the fields of a request, unchecked.
+    ///
+    /// - Parameter kinds: One ``Kind`` for all offsets, or one for each.
+    package init(first: Int64, last: Int64, kinds: [Int8]) {
+        self.first = first
+        self.last = last
+        self.kinds = kinds
+    }
+
+    /// Validates the acknowledgements of a partition, and merges equal outcomes.
+    static func runs(of all: [Acknowledgement], mayRenew: Bool) throws(ShareError) -> [Run] {
+        var runs: [Run] = []
+        // Some clients list gaps after all other offsets.
+        for batch in all.sorted(by: { $0.first < $1.first }) {
+            guard batch.first >= runs.last?.offsets.upperBound ?? 0, batch.first <= batch.last,
+                batch.last < .max
+            else { throw .invalid("acknowledged offsets must not overlap or be negative") }
+            let count = batch.last - batch.first + 1
+            guard batch.kinds.count == 1 || batch.kinds.count == count else {
+                throw .invalid("\(count) offsets have \(batch.kinds.count) acknowledgement types")
+            }
+            var offsets = batch.first..<batch.first
+            for number in batch.kinds {
+                guard let kind = Kind(rawValue: number), kind != .renew || mayRenew else {
+                    throw .invalid("acknowledgement type \(number) is not valid in this request")
+                }
+                offsets =
+                    offsets.upperBound..<(offsets.upperBound + (batch.kinds.count == 1 ? count : 1))
+                if let run = runs.last, run.kind == kind,
+                    run.offsets.upperBound == offsets.lowerBound
+                {
+                    runs[runs.count - 1].offsets = run.offsets.lowerBound..<offsets.upperBound
+                } else if runs.count < ShareSettings.inFlightLimitMax {
+                    runs.append(Run(offsets: offsets, kind: kind))
+                } else {
+                    throw .invalid("more records are acknowledged than can be in flight")
+                }
+            }
+        }
+        return runs
+    }
+}

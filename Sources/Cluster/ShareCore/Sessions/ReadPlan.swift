@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import GroupCore
+internal import Records
+
+/// The reads for one response, sized by the records that it has room for.
+struct ReadPlan {
+    private let fetch: ShareRequest.Fetch
+    private let isolation: Isolation
+    private(set) var leaders: [ShareLeader] = []
+    private(set) var reads: [ShareRead] = []
+    private var recordCount = 0
+    private var size = 0
+    private var hasRepeats = false
+
+    init(_ fetch: ShareRequest.Fetch, _ isolation: Isolation) {
+        self.fetch = fetch
+        self.isolation = isolation
+    }
+
+    var isFull: Bool { recordCount >= fetch.recordsMax || size >= fetch.bytesMax }
+    var isEnough: Bool { isFull || hasRepeats || size >= fetch.bytesMin }
+
+    /// Adds a read for an offer, unless that needs a response of its own.
+    mutating func add(_ offer: SharePartition.Offer, of leader: ShareLeader) -> Bool {
+        guard reads.isEmpty || !offer.isAlone else { return false }
+        let count = min(offer.offsets.count, fetch.recordsMax - recordCount)
+        let bytes = min(count * leader.offsetSize, fetch.bytesMax - size)
+        recordCount = offer.isAlone ? fetch.recordsMax : recordCount + count
+        size += bytes
+        hasRepeats = hasRepeats || offer.isRepeat
+        leaders.append(leader)
+        // With a margin for larger records, and for those that arrive meanwhile.
+        let bytesMax = min(bytes + bytes / 2 + 4096, fetch.bytesMax)
+        reads.append(
+            ShareRead(
+                partition: leader.key.partition, offset: Offset(offer.offsets.lowerBound),
+                bytesMax: bytesMax,
+                isolation: isolation))
+        return true
+    }
+
+    /// Confirms the leaderships, and then reads.
+    ///
+    /// A deposed leader would deliver records that were acknowledged at its successor.
+    func run(
+        on host: any ShareHost, then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+    ) {
+        var confirmations = reads.map { _ in Result<Void, Fault>.success(()) }
+        var missingCount = reads.count
+        for (place, read) in reads.enumerated() {
+            host.confirmLeadership(of: read.partition) { [reads, unowned host] result in
+                confirmations[place] = result
+                missingCount -= 1
+                guard missingCount == 0 else { return }
+                host.read(reads) { results in
+                    completion(
+                        zip(confirmations, results).map { confirmation, found in
+                            confirmation.flatMap { found }
+                        })
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Faults
+internal import GroupCore
+internal import Records
+
+/// The partitions that one member consumes at this server; it owns the member's locks.
+///
+/// ```
+/// request ─▶ acknowledge ─▶ durable ─▶ wait for offers ─▶ confirm leadership ─▶ read ─▶ lock ─▶ response
+/// ```
+///
+/// A fetch looks for records only once its acknowledgements are durable, so no record waits behind a sync
+/// while another member is idle.
+final class ShareSession {
+    private struct Row {
+        var partition: GroupPartition
+        weak var leader: ShareLeader?
+        /// The write that confirms the leader's state epoch since the row has the leader.
+        var confirmation: UInt64 = 0
+        /// Whether a fault has ended a fetch early; its repeats do not, or clients would spin.
+        var hasFailed = false
+    }
+
+    /// A request without a response yet.
+    private final class Call {
+        let request: ShareRequest
+        let respond: (ShareResponse) -> Void
+        var response = ShareResponse()
+        /// The end of the wait for records.
+        var deadline = Int64.min
+        var waitStart: Int64?
+        var unconfirmedCount = 0
+
+        init(_ request: ShareRequest, _ respond: @escaping (ShareResponse) -> Void) {
+            self.request = request
+            self.respond = respond
+        }
+    }
+
+    /// The bytes of a partition in a session, with its share of a request and a response.
+    private static let rowSize = 256
+    /// Milliseconds after its deadline at which a fetch gives up its reads.
+    private static let patience: Int64 = 5000
+
+    let connection: UInt64
+    private(set) var id: UInt64 = 0
+
+    private unowned let context: ShareContext
+    private let group: String
+    private let baseSize: Int
+    private var footprint = 0
+    private var nextEpoch = ShareRequest.openingEpoch
+    private var rows: [Row] = []
+    private var partitions: Set<GroupPartition> = []
+    /// Forgotten partitions in which the session may have locks.
+    private var forgotten: [GroupPartition] = []
+    /// The row that is offered the next response first.
+    private var firstPlace = 0
+    private var fetching: Call?
+    private var isReading = false
+    /// Whether the last look has found fewer records than the fetch waits for.
+    private var isGathering = false
+    private var settings: (version: Int, values: ShareSettings)
+
+    init(for request: ShareRequest, _ context: ShareContext) {
+        self.context = context
+        (group, connection) = (request.group, request.connection)
+        baseSize = 1024 + 2 * (request.group.utf8.count + request.member.utf8.count)
+        settings = (context.configsVersion, context.settings(of: request.group))
+        id = context.agenda.add { [self] in look() }
+    }
+
+    /// Whether a fetch waits for offers.
+    var isWaiting: Bool { fetching?.unconfirmedCount == 0 && !isReading }
+
+    // MARK: Requests
+
+    func begin(_ request: ShareRequest, then respond: @escaping (ShareResponse) -> Void)
+        throws(ShareError)
+    {
+        let fetch = request.epoch == ShareRequest.closingEpoch ? nil : request.fetch
+        guard request.epoch == nextEpoch || request.epoch == ShareRequest.closingEpoch else {
+            throw .invalidSessionEpoch
+        }
+        nextEpoch = nextEpoch == .max ? 1 : nextEpoch + 1
+        let named = request.partitions.sorted { $0.key < $1.key }
+        if let fetch { try change(adding: named.map(\.key), forgetting: fetch.forgotten) }
+        followSettings()
+        let call = Call(request, respond)
+        for (partition, acknowledgements) in named {
+            var row = ShareResponse.Row()
+            do throws(ShareError) {
+                if !acknowledgements.isEmpty {
+                    try acknowledge(acknowledgements, in: partition, call)
+                }
+            } catch {
+                row.acknowledgementError = error
+            }
+            call.response.rows[partition] = row
+        }
+        if let fetch, fetch.recordsMax > 0 {
+            (fetching, call.deadline) = (call, context.now + fetch.waitMax)
+        }
+        proceed(call)
+    }
+
+    private func followSettings() {
+        guard settings.version != context.configsVersion else { return }
+        settings = (context.configsVersion, context.settings(of: group))
+    }
+
+    private func change(adding named: [GroupPartition], forgetting removed: Set<GroupPartition>)
+        throws(ShareError)
+    {
+        endFetch()
+        if !removed.isEmpty { forget(removed) }
+        let added = named.filter { !partitions.contains($0) && !removed.contains($0) }
+        let size = baseSize + Self.rowSize * (rows.count + forgotten.count + added.count)
+        guard context.admits(size - footprint) else { throw .sessionLimitReached }
+        context.footprint += size - footprint
+        footprint = size
+        rows += added.map { Row(partition: $0) }
+        partitions.formUnion(added)
+    }
+
+    private func forget(_ removed: Set<GroupPartition>) {
+        for row in rows where removed.contains(row.partition) {
+            row.leader?.sessions.removeAll { $0 === self }
+        }
+        rows.removeAll { removed.contains($0.partition) }
+        partitions.subtract(removed)
+        forgotten = removed.union(forgotten).filter { leader(of: $0)?.hasLocks(of: id) == true }
+            .sorted()
+    }
+
+    private func leader(of partition: GroupPartition) -> ShareLeader? {
+        context.leader(of: ShareKey(group: group, partition))
+    }
+
+    private func acknowledge(_ all: [Acknowledgement], in partition: GroupPartition, _ call: Call)
+        throws(ShareError)
+    {
+        do throws(Fault) {
+            try call.request.authorize(partition)
+            _ = try context.host.log(of: partition)
+        } catch {
+            throw .fault(error)
+        }
+        let runs = try Acknowledgement.runs(of: all, mayRenew: call.request.mayRenew)
+        guard let leader = leader(of: partition) else { throw .locksLost }
+        try leader.acknowledge(runs, by: id) { [self] fault in
+            call.response.rows[partition]?.acknowledgementError = fault.map(ShareError.fault)
+            call.unconfirmedCount -= 1
+            proceed(call)
+        }
+        call.unconfirmedCount += 1
+    }
+
+    private func proceed(_ call: Call) {
+        guard call.unconfirmedCount == 0 else { return }
+        guard call !== fetching else { return context.agenda.wake(id) }
+        call.response.lockDuration = settings.values.lockDuration
+        call.respond(call.response)
+    }
+
+    /// Ends the fetch with the records that it has; it responds once its acknowledgements have an outcome.
+    func endFetch() {
+        guard let call = fetching.take() else { return }
+        call.response.waited = call.waitStart.map { context.now - $0 } ?? 0
+        proceed(call)
+    }
+
+    /// Releases the records of the session.
+    func close() {
+        endFetch()
+        forget(partitions)
+        for partition in forgotten { leader(of: partition)?.release(of: id) }
+        context.agenda.remove(id)
+        context.footprint -= footprint
+    }
+
+    // MARK: Fetching
+
+    /// Lets a waiting fetch take an offer before other sessions do.
+    func noteOffer() {
+        // A fetch that gathers a minimum size looks once for the offers of all partitions.
+        if isGathering { context.agenda.wake(id) } else { look() }
+    }
+
+    /// Reads offered records, or responds, or waits.
+    func look() {
+        guard let call = fetching, let fetch = call.request.fetch, call.unconfirmedCount == 0 else {
+            return
+        }
+        let now = context.now
+        guard now < call.deadline + Self.patience else { return endFetch() }
+        context.agenda.wake(
+            id, at: now < call.deadline ? call.deadline : call.deadline + Self.patience)
+        guard !isReading else { return }
+        followSettings()
+        var plan = ReadPlan(fetch, settings.values.isolation)
+        var served: Int?
+        for step in rows.indices where !plan.isFull {
+            let place = (firstPlace + step) % rows.count
+            if let (leader, offer) = offer(at: place, call), plan.add(offer, of: leader) {
+                served = served ?? place
+            }
+        }
+        isGathering = served != nil && !plan.isEnough
+        guard let served, plan.isEnough || now >= call.deadline else {
+            call.waitStart = call.waitStart ?? now
+            if now >= call.deadline { endFetch() }
+            return
+        }
+        (firstPlace, isReading) = (served + 1, true)
+        for leader in plan.leaders { leader.beginRead(by: self) }
+        plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, call, fetch) }
+    }
+
+    /// The records of a row that the call may get; notes the fault of a row that has none.
+    private func offer(at place: Int, _ call: Call) -> (ShareLeader, SharePartition.Offer)? {
+        let partition = rows[place].partition
+        do throws(Fault) {
+            let leader = try attachedLeader(at: place, call)
+            if let fault = leader.fault { throw fault }
+            guard leader.isDurable(rows[place].confirmation), let offer = leader.offer else {
+                return nil
+            }
+            try call.request.authorize(partition)
+            rows[place].hasFailed = false
+            return (leader, offer)
+        } catch {
+            call.response.rows[partition, default: ShareResponse.Row()].fetchFault = error
+            if !rows[place].hasFailed { call.deadline = min(call.deadline, context.now) }
+            rows[place].hasFailed = true
+            return nil
+        }
+    }
+
+    private func attachedLeader(at place: Int, _ call: Call) throws(Fault) -> ShareLeader {
+        if let leader = rows[place].leader, !leader.hasEnded { return leader }
+        try call.request.authorize(rows[place].partition)
+        let leader = try context.open(ShareKey(group: group, rows[place].partition))
+        leader.sessions.append(self)
+        // An idle leader would not learn of a reset otherwise.
+        (rows[place].leader, rows[place].confirmation) = (leader, leader.confirm())
+        return leader
+    }
+
+    private func deliver(
+        _ results: [Result<FetchedBatches, Fault>], of plan: ReadPlan, _ call: Call,
+        _ fetch: ShareRequest.Fetch
+    ) {
+        isReading = false
+        var acquisition = Acquisition(
+            owner: id, lockEnd: context.now + settings.values.lockDuration,
+            recordsMax: call === fetching ? fetch.recordsMax : 0, isExact: fetch.isExact,
+            bytesLeft: fetch.bytesMax)
+        for (leader, (read, result)) in zip(plan.leaders, zip(plan.reads, results)) {
+            guard let batches = leader.endRead(read, result, into: &acquisition) else { continue }
+            var row = call.response.rows[read.partition] ?? ShareResponse.Row()
+            (row.batches, row.acquired, row.fetchFault) = (batches, acquisition.acquired, nil)
+            (call.response.rows[read.partition], acquisition.acquired) = (row, [])
+        }
+        if acquisition.recordCount > 0 { endFetch() } else { context.agenda.wake(id) }
+    }
+}

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import ControlCore
+internal import Coordinators
+internal import DequeModule
+internal import Faults
+internal import GroupCore
+internal import PartitionRuntime
+internal import Records
+internal import ShareCore
+internal import Synchronization
+internal import Threading
+
+/// The thread that owns the ``ShareCore/ShareNode``, and is its host.
+///
+/// It never waits for the disk or for another server: results come back through the queue.
+final class ShareThread: ShareHost {
+    /// Work of one kind, of which only a part runs at a time.
+    ///
+    /// A server takes 256 calls of another one, and thousands of partitions must leave it room.
+    private enum Lane: Hashable {
+        case server(UInt32)
+        case reads, lookups
+        case letters(target: String)
+
+        var width: Int {
+            switch self {
+            case .server: 64
+            case .reads: .max
+            case .lookups: 16
+            case .letters: 4
+            }
+        }
+    }
+
+    /// A completion on its way back to the thread.
+    ///
+    /// `@unchecked Sendable`: only the thread reads `completion`, which it clears before the call, so other
+    /// threads release nothing of the node while the thread runs.
+    private final class Ticket<Value>: @unchecked Sendable {
+        var completion: ((Value) -> Void)?
+    }
+
+    /// The most reminders that wait for one server; the coordinator repeats the others.
+    private static let remindersMax = 10_000
+
+    private(set) lazy var node = ShareNode(self, footprintMax: router.memory.settings.shareBytes)
+    private(set) var time = GroupTime(milliseconds: 0, wallTime: .none)
+
+    private let service: ShareService
+    private let router: ShareRouter
+    private let changes = ChangeQueue()
+    private var watched: [GroupPartition: (slot: Int, partition: Partition)] = [:]
+    /// The partitions by their slots in ``changes``.
+    private var slots: [GroupPartition] = []
+    private var freeSlots: [Int] = []
+    private var lanes: [Lane: (runningCount: Int, waiting: Deque<() -> Void>)] = [:]
+
+    init(_ service: ShareService) {
+        self.service = service
+        router = service.router
+    }
+
+    /// Works until ``ShareService/Command/stop``.
+    func run() {
+        let (queue, clock) = (service.queue, router.queries.replicas.disk.clock)
+        defer { changes.close() }
+        while true {
+            let idle = node.nextDeadline.map { $0 - clock.monotonic() } ?? .max
+            let commands = queue.takeAll(waiting: Int(max(0, min(idle, 60_000))))
+            time = GroupTime(milliseconds: clock.monotonic(), wallTime: clock.now)
+            for slot in changes.take() { node.noteChange(of: slots[slot]) }
+            for command in commands {
+                switch command {
+                case .request(let request, let respond): node.receive(request, then: respond)
+                case .run(let step): step(self)
+                case .stop: return node.stop()
+                }
+            }
+            node.endTurn()
+            let figures = ShareService.Figures(
+                footprint: node.footprint, admittedFootprint: node.admittedFootprint,
+                failures: node.deadLetterFailures)
+            service.figures.withLock { $0 = figures }
+            changes.wait { queue.push(.run { _ in }) }
+        }
+    }
+
+    /// Passes a reminder of a coordinator here to the leader of its partition.
+    func remind(of key: ShareKey) {
+        // The coordinator repeats it, whatever the fault is.
+        guard let server = try? router.queries.leader(of: router.partition(key.partition)),
+            lanes[.server(server)]?.waiting.count ?? 0 < Self.remindersMax
+        else { return }
+        let ignore: Completion<NoContent> = { _ in }
+        start(in: .server(server), then: ignore) { [router] () throws(Fault) in
+            try await router.queries.peers.call(server, ResumeShareCall(key: key))
+        }
+    }
+
+    // MARK: The host
+
+    var groupConfigs: GroupConfigs { router.queries.view.read { $0.state.groupConfigs } }
+
+    func log(of key: GroupPartition) throws(Fault) -> ShareLog {
+        let partition =
+            if let known = watched[key] { known.partition } else { try router.partition(key) }
+        let state = partition.readState
+        guard state.isLeading, !state.isWithdrawn, let bounds = state.bounds else {
+            throw Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
+        }
+        return ShareLog(
+            topic: partition.topic, term: state.term, bounds: bounds,
+            lastStableOffset: state.lastStableOffset)
+    }
+
+    func watch(_ key: GroupPartition, _ isWatched: Bool) {
+        if let (slot, partition) = watched.removeValue(forKey: key) {
+            partition.unsubscribe(changes, slot: slot)
+            freeSlots.append(slot)
+        }
+        // The node's next look at the log tells it of a deleted topic.
+        guard isWatched, let partition = try? router.partition(key) else { return }
+        let slot = freeSlots.popLast() ?? slots.count
+        if slot == slots.count { slots.append(key) } else { slots[slot] = key }
+        watched[key] = (slot, partition)
+        partition.subscribe(changes, slot: slot, after: 0)
+    }
+
+    func catchUp(then completion: @escaping Completion<Void>) {
+        start(in: .lookups, then: completion) {
+            [control = router.directory.control] () throws(Fault) in
+            try await control.request { $0.proposals.catchUp(then: $1) }
+        }
+    }
+
+    func confirmLeadership(of key: GroupPartition, then completion: @escaping Completion<Void>) {
+        guard let partition = watched[key]?.partition else {
+            return returning(completion)(.failure(.stopping))
+        }
+        partition.confirmLeadership(returning(completion))
+    }
+
+    func read(
+        _ reads: [ShareRead], then completion: @escaping ([Result<FetchedBatches, Fault>]) -> Void
+    ) {
+        if let results = router.read(
+            reads, in: Reservation(in: router.memory.responses), mayBlock: false)
+        {
+            return returning(completion)(results)
+        }
+        let finish: Completion<[Result<FetchedBatches, Fault>]> = { all in
+            completion(reads.indices.map { place in all.flatMap { $0[place] } })
+        }
+        start(in: .reads, then: finish) { [router] () throws(Fault) in try await router.read(reads)
+        }
+    }
+
+    func find(
+        in key: GroupPartition,
+        _ query: @escaping @Sendable (LogSnapshot, Int) throws(LogError) -> Offset,
+        then completion: @escaping Completion<Offset>
+    ) {
+        start(in: .lookups, then: completion) { [router] () throws(Fault) in
+            try await router.ledPartition(key).inspect(query)
+        }
+    }
+
+    func call(
+        _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>
+    ) {
+        guard let server = router.directory.coordinator(of: call.key.group),
+            server != router.queries.view.own
+        else {
+            return router.directory.groups.changeShares(
+                call.request, then: returning { completion(.success($0)) })
+        }
+        start(in: .server(server), then: completion) { [router] () throws(Fault) in
+            try await router.queries.peers.call(server, call)
+        }
+    }
+
+    func write(_ letters: DeadLetters, then completion: @escaping Completion<Int64>) {
+        start(in: .letters(target: letters.target), then: completion) { [router] () throws(Fault) in
+            try await router.write(letters)
+        }
+    }
+
+    // MARK: Other threads
+
+    /// A callback for any thread that runs a completion on this one.
+    private func returning<Value: Sendable>(_ completion: @escaping (Value) -> Void)
+        -> @Sendable (Value) -> Void
+    {
+        let ticket = Ticket<Value>()
+        ticket.completion = completion
+        return { [queue = service.queue] value in
+            queue.push(.run { _ in ticket.completion.take()?(value) })
+        }
+    }
+
+    private func start<Value: Sendable>(
+        in lane: Lane, then completion: @escaping Completion<Value>,
+        _ work: @escaping @Sendable () async throws(Fault) -> Value
+    ) {
+        let finish = returning { [unowned self] (result: Result<Value, Fault>) in
+            lanes[lane]?.runningCount -= 1
+            advance(lane)
+            if lanes[lane]?.runningCount == 0 { lanes[lane] = nil }
+            completion(result)
+        }
+        lanes[lane, default: (0, [])].waiting.append {
+            // Unstructured: this thread never waits.
+            Task {
+                do throws(Fault) { finish(.success(try await work())) } catch {
+                    finish(.failure(error))
+                }
+            }
+        }
+        advance(lane)
+    }
+
+    private func advance(_ lane: Lane) {
+        guard lanes[lane]?.runningCount ?? 0 < lane.width,
+            let begin = lanes[lane]?.waiting.popFirst()
+        else { return }
+        lanes[lane]?.runningCount += 1
+        begin()
+    }
+}

@@ -1,0 +1,252 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Faults
+import GroupCore
+import Records
+import Testing
+
+@testable import ShareCore
+
+@Suite("Share groups at a leader")
+struct ShareNodeTests {
+    private let withLetters: [GroupConfigKey: String] = [
+        .deadLetterTopic: "dlq.t", .deadLetterCopies: "true",
+    ]
+
+    @Test("acknowledgements are answered when they are durable, and share the next write")
+    func groupCommit() throws {
+        let server = try ShareServer(records: 3)
+        for member: UInt64 in 0...2 {
+            #expect(server.fetch(1, as: member).offsets == [Int64(member)])
+        }
+        server.holdsCalls = true
+        let before = try #require(server.coordinator.state).sequence
+        let replies = (0...2).map { server.end(Int64($0)...Int64($0), .accept, as: UInt64($0)) }
+        #expect(replies.allSatisfy { $0.response == nil })
+        server.releaseCalls()
+        #expect(replies.allSatisfy { $0.isConfirmed })
+        #expect(server.coordinator.state?.start == 3)
+        #expect(server.coordinator.state?.sequence == before + 2)
+    }
+
+    @Test("an acknowledgement fails if its write takes too long")
+    func timeout() throws {
+        let server = try ShareServer(records: 1)
+        server.fetch()
+        server.holdsCalls = true
+        let reply = server.end(0...0, .accept)
+        server.pass(StateWriter.waitMax)
+        #expect(reply.row?.acknowledgementError != nil)
+    }
+
+    @Test("a deposed leader neither delivers nor overwrites a confirmed acknowledgement")
+    func deposed() throws {
+        let old = try ShareServer(records: 2)
+        old.fetch(1)
+        (old.holdsCalls, old.isDeposed) = (true, true)
+        let late = old.end(0...0, .release)
+        let new = try ShareServer(records: 2, term: 2, old.coordinator)
+        #expect(new.fetch().offsets == [0, 1])
+        #expect(new.end(0...1, .accept).isConfirmed)
+
+        #expect(old.fetch().row?.fetchFault?.code == .notLeader)
+        old.releaseCalls()
+        #expect(late.row?.acknowledgementError != nil)
+        #expect(old.coordinator.state?.start == 2)
+    }
+
+    @Test("a lock that has moved cannot be acknowledged, and a renewed one holds")
+    func locks() throws {
+        let server = try ShareServer(records: 2)
+        server.fetch()
+        let other = server.fetch(as: 2)
+        server.pass(20_000)
+        #expect(server.end(0...0, .renew).isConfirmed)
+        server.pass(20_000)
+        #expect(other.row?.acquired == [AcquiredRecords(offsets: 1..<2, deliveryCount: 2)])
+        #expect(server.end(0...1, .accept).row?.acknowledgementError != nil)
+        #expect(server.end(0...0, .accept).isConfirmed)
+    }
+
+    @Test("a new session makes an idle leader learn of a reset")
+    func reset() throws {
+        let server = try ShareServer(records: 2)
+        server.fetch()
+        server.end(0...1, .accept)
+        server.pass(10_000)
+        server.coordinator.reset(to: 0)
+        #expect(server.fetch(as: 2).offsets == [0, 1])
+    }
+
+    @Test(
+        "offsets that are given again are delivered, even if a leader has died while loading",
+        arguments: 0...6)
+    func shortened(steps: Int) throws {
+        let old = try ShareServer(records: 5)
+        old.fetch()
+        old.end(0...4, .accept)
+        let dying = try ShareServer(records: 2, term: 2, old.coordinator)
+        dying.stepsLeft = steps
+        dying.fetch()
+        // The records of term 2 have the offsets of acknowledged ones.
+        let new = try ShareServer(records: 2, term: 2, old.coordinator)
+        new.produce(4)
+        #expect(new.fetch().offsets == [2, 3, 4, 5])
+    }
+
+    @Test("a poison record is delivered five times, and its neighbours are processed")
+    func poison() throws {
+        let server = try ShareServer(records: 3)
+        var deliveries: [[Int64]] = []
+        while case let offsets = server.fetch(isExact: false).offsets, let first = offsets.first,
+            deliveries.count < 20
+        {
+            deliveries.append(offsets)
+            if offsets.contains(1) {
+                server.disconnect()
+            } else {
+                server.end(first...first, .accept)
+            }
+        }
+        #expect(deliveries == [[0, 1, 2], [0, 1, 2], [0, 1, 2], [0], [1], [1], [2]])
+        #expect(server.coordinator.state?.counts.exhausted == 1)
+    }
+
+    @Test("five deliveries with a backoff of 1 s take 15 s, and any number of records pass")
+    func backoff() throws {
+        let server = try ShareServer(
+            records: 20, settings: [.backoff: "1000", .inFlightLimit: "2"])
+        server.fetch(1)
+        server.end(0...0, .release)
+        for offset: Int64 in 1..<20 {
+            #expect(server.fetch().offsets == [offset])
+            server.end(offset...offset, .accept)
+        }
+        for delay: Int64 in [1000, 2000, 4000, 8000] {
+            let reply = server.fetch()
+            server.pass(delay - 1)
+            #expect(reply.response == nil)
+            server.pass(1)
+            #expect(reply.offsets == [0])
+            server.end(0...0, .release)
+        }
+        #expect(server.coordinator.state?.start == 20)
+    }
+
+    @Test("a backoff ends while no member is connected, and then nothing is left")
+    func idle() throws {
+        let server = try ShareServer(records: 1, settings: [.backoff: "1000"])
+        server.fetch()
+        server.disconnect()
+        server.pass(100_000)
+        #expect(server.node.footprint == 0)
+        #expect(server.node.nextDeadline == nil)
+        #expect(!server.isWatched)
+        #expect(server.fetch().row?.acquired.first?.deliveryCount == 2)
+    }
+
+    @Test(
+        "a record has a dead letter or is delivered again, wherever its leader dies",
+        arguments: 0...4)
+    func deadLetterSteps(steps: Int) throws {
+        let old = try ShareServer(records: 1, settings: withLetters)
+        old.fetch()
+        old.stepsLeft = steps
+        let isConfirmed = old.end(0...0, .reject).isConfirmed
+        #expect(isConfirmed == (steps > 0))
+        let new = try ShareServer(records: 1, term: 2, old.coordinator, settings: withLetters)
+        new.node.resume(ShareKey(group: "g", TestCoordinator.partition))
+        new.settle()
+        let letter = (old.letters + new.letters).first
+        #expect(
+            letter?.fields
+                == (isConfirmed ? ["t", "0", "0", "g", "1", "Offset rejected by client."] : nil))
+        #expect(new.fetch().offsets == (isConfirmed ? [] : [0]))
+    }
+
+    @Test("blocked dead letters stay in flight until the setting is removed")
+    func blocked() throws {
+        let server = try ShareServer(
+            records: 3, settings: [.deadLetterTopic: "dlq.t", .inFlightLimit: "2"])
+        server.letterFault = Fault(.invalidSetting, "missing")
+        server.fetch()
+        server.end(0...1, .reject)
+        let next = server.fetch()
+        server.pass(10_000)
+        #expect(next.response == nil)
+        #expect(
+            server.node.deadLetterFailures == [DeadLetterFailure(group: "g", reason: "missing")])
+        try server.configure([.deadLetterTopic: ""])
+        server.pass(1000)
+        #expect(next.offsets == [2])
+        #expect(server.node.deadLetterFailures == [])
+    }
+
+    @Test("dead letters fit the target, without the records that are too large")
+    func sizes() throws {
+        let server = try ShareServer(records: 30, settings: withLetters)
+        server.produce(1, size: 2000)
+        server.letterSizeMax = 2000
+        server.fetch()
+        server.end(0...30, .reject)
+        #expect(server.letters.map(\.key) == (0..<30).map { Array("k\($0)".utf8) } + [nil])
+        #expect(
+            server.letters.last?.fields[5].hasSuffix("is too large, and was not copied.") == true)
+        #expect(server.coordinator.state?.counts.deadLetters == 31)
+    }
+
+    @Test("sessions and records in flight stay within the node's memory")
+    func memory() throws {
+        let server = try ShareServer(records: 2000)
+        server.footprintMax = 40_000
+        for _ in 0..<20 { server.fetch() }
+        #expect((10_000...15_000).contains(server.node.footprint))
+        let errors = (2...30).map { server.fetch(0, as: $0).response?.error }
+        #expect(errors[10] == nil)
+        #expect(errors[28] == .sessionLimitReached)
+        #expect(server.node.footprint <= 40_000)
+        server.fetch(0)
+        #expect(server.end(0...99, .accept).isConfirmed)
+        #expect(!server.fetch().offsets.isEmpty)
+    }
+
+    @Test("another user cannot close a session, and another connection can only acknowledge")
+    func ownership() throws {
+        let server = try ShareServer(records: 1)
+        server.fetch()
+        let closing = server.send { ($0.epoch, $0.principal) = (-1, "other") }
+        #expect(closing.response?.error == .sessionNotFound)
+        let fetch = server.send {
+            ($0.epoch, $0.connection, $0.fetch) = (1, 9, .init(recordsMax: 1, waitMax: 0))
+        }
+        #expect(fetch.response?.error == .sessionNotFound)
+        let accepted = server.send {
+            ($0.epoch, $0.connection) = (1, 9)
+            $0.partitions[TestCoordinator.partition] = [
+                Acknowledgement(first: 0, last: 0, kinds: [1])
+            ]
+        }
+        #expect(accepted.isConfirmed)
+    }
+
+    @Test("a fetch waits for its minimum size, and takes whole batches unless its limit is exact")
+    func limits() throws {
+        let server = try ShareServer(records: 3)
+        #expect(server.fetch(1, isExact: false).offsets == [0, 1, 2])
+        let reply = server.send {
+            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 500)
+            $0.fetch?.bytesMin = 10_000
+        }
+        server.produce(1)
+        #expect(reply.response == nil)
+        server.pass(500)
+        #expect(reply.offsets == [3])
+        server.end(3...3, .release)
+        let again = server.send {
+            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 500)
+            $0.fetch?.bytesMin = 10_000
+        }
+        #expect(again.offsets == [3])
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Bytes
+import ClusterCore
+import ControlCore
+import GroupCore
+import Records
+import TestSupport
+import Testing
+
+@testable import ShareCore
+
+@Suite("The records in flight, and their bytes")
+struct SharePartitionTests {
+    @Test("spans behave like a state for each offset", arguments: 0..<20 as Range<UInt64>)
+    func model(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        var list = SpanList()
+        list.append(0..<200, SpanList.State())
+        var model = [Int16?](repeating: 0, count: 220)
+        for offset in 200..<220 { model[offset] = nil }
+        for _ in 0..<100 {
+            let first = Int.random(in: 0..<205, using: &random)
+            let end = first + Int.random(in: 0..<12, using: &random)
+            let count = ([nil, 0, 1, 1, 2] as [Int16?])[Int.random(in: 0..<5, using: &random)]
+            let before = model
+            for offset in first..<end where model[offset] != nil { model[offset] = count }
+            let hasChanged = list.update(Int64(first)..<Int64(end)) { _ in
+                count.map { .init(deliveries: $0) }
+            }
+            #expect(hasChanged == (model != before))
+            let found = (0..<Int64(220)).map {
+                list.overlapping($0..<($0 + 1)).first?.state.deliveries
+            }
+            #expect(found == model)
+            #expect(list.recordCount == model.compactMap(\.self).count)
+            let runCount = zip([nil] + model, model).count { $1 != nil && $0 != $1 }
+            #expect(list.all.count == runCount)
+        }
+    }
+
+    @Test("skipped offsets do not count, and locked records outlive the log start")
+    func skipping() {
+        var records = SharePartition(
+            ShareState(start: 0), cutAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
+        var acquisition = Acquisition(
+            owner: 1, lockEnd: 10, recordsMax: 9, isExact: true, bytesLeft: 1)
+        _ = records.acquire(0..<2, countMax: 3, into: &acquisition)
+        records.skip(0..<1_000_000)
+        #expect(records.offer(before: 2_000_000, countMax: 3)?.offsets == 1_000_000..<1_000_001)
+        _ = records.expire(at: 10)
+        records.skip(0..<1_000_000)
+        #expect(records.spans.recordCount == 0)
+    }
+
+    @Test("acknowledgements may come in any order")
+    func order() throws {
+        let all = [
+            Acknowledgement(first: 2, last: 3, kinds: [1, 1]),
+            Acknowledgement(first: 0, last: 1, kinds: [0]),
+        ]
+        #expect(
+            try Acknowledgement.runs(of: all, mayRenew: false).map(\.offsets) == [0..<2, 2..<4])
+    }
+
+    @Test("malformed acknowledgements are refused")
+    func malformed() {
+        let cases: [[(Int64, Int64, [Int8])]] = [
+            [(-1, 0, [1])], [(.min, .max, [1])], [(0, .max, [1])], [(2, 1, [1])], [(0, 0, [])],
+            [(0, 2, [1, 1])],
+            [(0, 0, [5])], [(0, 0, [4])], [(0, 1, [1]), (1, 2, [1])],
+            [(0, 19_999, (0..<20_000).map { Int8($0 % 2) })],
+        ]
+        for batches in cases {
+            let all = batches.map { Acknowledgement(first: $0, last: $1, kinds: $2) }
+            #expect(throws: ShareError.self) { try Acknowledgement.runs(of: all, mayRenew: false) }
+        }
+    }
+
+    @Test("the calls between servers keep their bytes")
+    func bytes() {
+        func check<Payload: PeerPayload>(_ value: Payload, _ hex: String...) {
+            let faults = GoldenPayload(hex.joined()).mismatches(of: value.encoded) {
+                Payload(decoding: $0)?.encoded
+            }
+            #expect(faults == [])
+        }
+        let key = ShareKey(group: "g", GroupPartition(topicID: 7, partition: 1))
+        let partition = "00000000000000000000000000000007 00000001"
+        var state = ShareState(start: 9)
+        (state.sequence, state.term, state.counts.deadLetters) = (2, Term(3), 4)
+        state.spans = [ShareState.Span(5..<7, .rejected, deliveries: 1)]
+        let stored = """
+            0000000000000000 0000000000000000 0000000000000002 0000000000000003 0000000000000009
+            0000000000000000 0000000000000000 0000000000000004 0001 0000000000000005 0002 02 0001
+            """
+        check(
+            ShareStateCall(key: key, step: .load(Term(3), start: 9)), "000167", partition,
+            "01 0000000000000003 0000000000000009")
+        check(ShareStateCall(key: key, step: .write(state)), "000167", partition, "02", stored)
+        check(ShareStateRequest.Answer(error: nil, state: state), "0000", stored)
+        check(ShareStateRequest.Answer(error: .fencedState), "0016")
+        check(ResumeShareCall(key: key), "000167", partition)
+        check(DeadLettersCall(target: key.partition, batch: [1]), partition, "01")
+        #expect(
+            [ShareStateCall.kind, ResumeShareCall.kind, DeadLettersCall.kind].map(\.rawValue) == [
+                25, 26, 27,
+            ])
+    }
+}
