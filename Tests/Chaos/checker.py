@@ -13,8 +13,8 @@ from load import CONNECTION, SECONDS, value
 SHOWN = 5
 
 
-def read_all(kafka, topic, partitions, within=SECONDS):
-    """All records of each partition, as pairs of offset and value."""
+def read_all(kafka, topic, partitions, within=SECONDS, content=confluent_kafka.Message.value):
+    """All records of each partition, as pairs of offset and content."""
     found = {partition: [] for partition in range(partitions)}
     open_partitions = set(found)
     with contextlib.closing(confluent_kafka.Consumer({
@@ -32,7 +32,7 @@ def read_all(kafka, topic, partitions, within=SECONDS):
                 raise AssertionError(f"{topic}: partitions {sorted(open_partitions)} are not readable")
             for message in messages:
                 if message.error() is None:
-                    found[message.partition()].append((message.offset(), message.value()))
+                    found[message.partition()].append((message.offset(), content(message)))
                 elif message.error().code() == KafkaError._PARTITION_EOF:
                     open_partitions.discard(message.partition())
                 elif not message.error().retriable() and message.error().code() in (

@@ -9,6 +9,7 @@ from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
 import checker
+from hosts import Cluster
 from load import CONNECTION, SECONDS, Client
 from offsets import OffsetReader, Offsets
 
@@ -19,11 +20,15 @@ COMMIT_SECONDS = 0.3
 
 def set_session_timeout(cluster, group, seconds):
     """In the consumer protocol, the session timeout is a setting of the group."""
+    configure(cluster, group, {"consumer.session.timeout.ms": seconds * 1000})
+
+
+def configure(cluster: Cluster, group: str, settings: dict[str, object]) -> None:
     admin = AdminClient(
         {"bootstrap.servers": cluster.kafka, **CONNECTION, "socket.timeout.ms": SECONDS * 1000})
-    resource = ConfigResource("group", group, incremental_configs=[ConfigEntry(
-        "consumer.session.timeout.ms", str(seconds * 1000),
-        incremental_operation=AlterConfigOpType.SET)])
+    resource = ConfigResource("group", group, incremental_configs=[
+        ConfigEntry(name, str(value), incremental_operation=AlterConfigOpType.SET)
+        for name, value in settings.items()])
     deadline = time.monotonic() + SECONDS
     while True:
         try:

@@ -31,6 +31,7 @@ from hosts import Cluster  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
 from report import Timeline  # noqa: E402
+from shares import SharingWorkload  # noqa: E402
 from transactions import PROTOCOLS, TransactionalWorkload  # noqa: E402
 from workload import Workload  # noqa: E402
 
@@ -113,8 +114,10 @@ def choose_workload(cluster, arguments):
         return TransactionalWorkload(cluster, arguments.seed, arguments.transactions)
     operators = [kind(cluster, arguments.seed) for kind in OPERATORS]
     if arguments.compaction:
-        return CompactingWorkload(cluster, arguments.seed, WRITERS, operators)
-    return Workload(cluster, WRITERS, operators)
+        workload = CompactingWorkload(cluster, arguments.seed, WRITERS, operators)
+    else:
+        workload = Workload(cluster, WRITERS, operators)
+    return SharingWorkload(workload, arguments.seed) if arguments.shares else workload
 
 
 def parse():
@@ -130,9 +133,12 @@ def parse():
     workloads.add_argument("--transactions", nargs="?", const="mixed", choices=PROTOCOLS,
                            help="replace the clients by an exactly-once pipeline, whose workers fail too "
                                 "and use this group protocol (mixed)")
+    parser.add_argument("--shares", action="store_true", help="add a share group with dead letters")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
     arguments = parser.parse_args()
+    if arguments.shares and arguments.transactions:
+        parser.error("--shares cannot be combined with --transactions")
     arguments.kinds = arguments.faults.split(",") if arguments.faults else [
         kind for kind in faults.KINDS
         if kind not in faults.LONG or arguments.minutes >= faults.LONG_MINUTES_MIN]
@@ -166,6 +172,7 @@ def main():
     command = f"scripts/chaos --minutes {arguments.minutes:g} --seed {arguments.seed}" + (
         f" --faults {arguments.faults}" if arguments.faults else "") + (
         " --compaction" if arguments.compaction else "") + (
+        " --shares" if arguments.shares else "") + (
         f" --transactions {arguments.transactions}" if arguments.transactions else "")
     print(command, flush=True)
     cluster = Cluster(pathlib.Path(os.environ["CORDWOOD_BIN"]).resolve(), scratch, has_disks)

@@ -158,7 +158,7 @@ def test_the_soak_continues_with_the_next_seeds_until_a_batch_fails(ci, tmp_path
     status, lines, calls = ci("soak clusters chaos", SEED="7", CHAOS_MINUTES="0.5")
     assert (status, stages(lines, "FAIL")) == (1, ["clusters"])
     assert calls[-6:] == ["SEED=7 hunt 200", "SEED=207 hunt 200", "SEED=407 hunt 200",
-                          "SEED=7 chaos --minutes 0.5 --compaction",
+                          "SEED=7 chaos --minutes 0.5 --compaction --shares",
                           "SEED=7 chaos --minutes 0.5 --transactions classic",
                           "SEED=7 chaos --minutes 0.5 --transactions mixed"]
 

@@ -48,6 +48,17 @@ class Reader(Load):
         consumer.close()
 
 
+class Worker(Load):
+    name = "the share consumer"
+
+    def run(self):
+        settings = {"bootstrap.servers": self.cluster.kafka, "group.id": "workers"}
+        with confluent_kafka.ShareConsumer(settings) as consumer:
+            consumer.subscribe([self.topic])
+            while not self.stopped.is_set():
+                consumer.poll(0.1)
+
+
 class Watched:
     """A cluster with clients, a server alone with TLS, and a Prometheus that scrapes both."""
 
@@ -80,7 +91,7 @@ class Watched:
             self.closing.append(self.prometheus.close)
             self.cluster.create("orders", 2)
             work = (self.cluster, "orders", 2)
-            self.loads = [Writer(*work), Reader("billing", *work)]
+            self.loads = [Writer(*work), Reader("billing", *work), Worker(*work)]
             self.closing.append(lambda: [load.end() for load in self.loads])
             stopped = Reader("reports", *work)
             eventually(lambda: stopped.count, SECONDS, "records")
