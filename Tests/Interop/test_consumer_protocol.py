@@ -309,7 +309,8 @@ def test_group_settings_act_at_every_server_and_after_a_restart(cluster, name):
     configure(SESSION, "1500")
     with connected(cluster, name) as group:
         wires = group.wires
-        expected = (NONE, {INTERVAL: "700", SESSION: "1500"})
+        _, defaults = group_configs(wires[0], "unconfigured")
+        expected = (NONE, {**defaults, INTERVAL: "700", SESSION: "1500"})
         eventually(lambda: all(group_configs(wire, name) == expected for wire in wires),
                    SECONDS, "the settings at all servers")
         # The session may have expired during the restart, so the member joins again.

@@ -209,7 +209,7 @@ def test_a_standalone_server_takes_the_settings_and_plans_of_scripts(make_server
         features = wire.ask(api_versions()).finalized_features
     levels = {feature.name: feature.max_version_level for feature in features}
     assert levels.pop("cordwood.version") >= 6 and levels == {
-        "transaction.version": 2, "group.version": 1}
+        "transaction.version": 2, "group.version": 1, "share.version": 2}
 
 
 def test_a_stopped_broker_is_fenced_until_it_is_unregistered(binary, tmp_path):

@@ -327,9 +327,9 @@ def test_each_version_is_served(server, wire, make_topic, key):
 
 def test_each_key_that_is_advertised_was_tried(wire):
     assert wire.unregister(77) == 102
-    # kafka-python has no schemas for 68 and 69: test_consumer_protocol*.py send them.
+    # kafka-python lacks the last nine: test_consumer_protocol*.py and test_share_*.py send them.
     assert {row.api_key for row in wire.ask(api_versions()).api_keys} == {
-        *REQUESTS, *TRANSACTION_REQUESTS, 64, 68, 69}
+        *REQUESTS, *TRANSACTION_REQUESTS, 64, 68, 69, 76, 77, 78, 79, 90, 91, 92}
 
 
 @pytest.mark.parametrize("version", range(3, 13))
