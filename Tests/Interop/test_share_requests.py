@@ -653,10 +653,12 @@ def test_a_full_budget_refuses_new_sessions_and_serves_the_others(make_server):
         worker.expect_only_new_records()
 
         hoarder.wire.socket.close()
+        eventually(lambda: "memory.share_groups" not in str(queue.problems()))
+        # The records in flight have filled only their own part.
+        queue.worker().expect_only_new_records()
+        stalled.acknowledge((min(held), max(held), ACCEPT))
         assert min(stalled.take()) == max(held) + 1
         stalled.wire.socket.close()
-        eventually(lambda: share_bytes(server) < MIB // 2)
-        queue.worker().expect_only_new_records()
     eventually(lambda: share_bytes(server) == 0)
 
 

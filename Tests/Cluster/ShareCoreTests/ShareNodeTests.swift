@@ -113,6 +113,14 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.counts.exhausted == 1)
     }
 
+    @Test("a delivery does not count if the server ends the connection")
+    func dismissal() throws {
+        let server = try ShareServer(records: 1, settings: [.deliveryLimit: "1"])
+        server.fetch()
+        server.node.dismiss(1)
+        #expect(server.fetch(as: 2).row?.acquired.first?.deliveryCount == 1)
+    }
+
     @Test("five deliveries with a backoff of 1 s take 15 s, and any number of records pass")
     func backoff() throws {
         let server = try ShareServer(

@@ -45,7 +45,7 @@ struct SharePartitionTests {
             ShareState(start: 0), cutAt: 0, ShareSettings(of: "g", in: GroupConfigs()), at: 0)
         var acquisition = Acquisition(
             owner: 1, lockEnd: 10, recordsMax: 9, isExact: true, bytesLeft: 1)
-        _ = records.acquire(0..<2, countMax: 3, into: &acquisition)
+        records.acquire(0..<2, countMax: 3, into: &acquisition)
         records.skip(0..<1_000_000)
         #expect(records.offer(before: 2_000_000, countMax: 3)?.offsets == 1_000_000..<1_000_001)
         _ = records.expire(at: 10)

@@ -290,13 +290,20 @@ final class ShareLeader {
         for slice in found.slices {
             let header = found.header(slice)
             guard header.recordCount > 0, header.endOffset.rawValue > next else { continue }
-            let batch = max(next, header.baseOffset.rawValue)..<header.endOffset.rawValue
-            if next < batch.lowerBound { records?.skip(next..<batch.lowerBound) }
-            next = batch.upperBound
             offsetCount += header.endOffset.distance(from: header.baseOffset)
-            guard acquisition.takes(size: slice.count),
-                records?.acquire(batch, countMax: countMax, into: &acquisition) == true
-            else { continue }
+            let (before, isWanted) = (acquisition.recordCount, acquisition.takes(size: slice.count))
+            let whole = header.baseOffset.rawValue..<header.endOffset.rawValue
+            let isThinned = isWanted && header.recordCount < whole.count
+            // librdkafka never acknowledges a delivery that has only removed offsets.
+            let runs = isThinned ? found.keeping([slice]).recordRuns : nil
+            for place in runs?.indices ?? 0..<1 {
+                let run = (runs?[place] ?? whole).clamped(to: next..<Int64.max)
+                if next < run.lowerBound { records?.skip(next..<run.lowerBound) }
+                next = run.upperBound
+                guard isWanted, acquisition.takes(size: 0) else { continue }
+                records?.acquire(run, countMax: countMax, into: &acquisition)
+            }
+            guard acquisition.recordCount > before else { continue }
             kept.append(slice)
             acquisition.bytesLeft -= slice.count
         }
@@ -325,6 +332,11 @@ final class ShareLeader {
 
     func release(of owner: UInt64) {
         if records?.release(of: owner, at: context.now) == true { _ = confirm() }
+    }
+
+    func unlock(of owner: UInt64) {
+        records?.unlock(of: owner)
+        wake()
     }
 }
 

@@ -102,6 +102,12 @@ package final class ShareNode {
         for key in opened.removeValue(forKey: connection) ?? [] { close(key) }
     }
 
+    /// Closes the sessions of a connection that the server has sent away; their deliveries do not count.
+    package func dismiss(_ connection: UInt64) {
+        for key in opened[connection] ?? [] { sessions[key]?.unlock() }
+        disconnect(connection)
+    }
+
     /// Ends the fetches in the sessions of a connection without records.
     package func interrupt(_ connection: UInt64) {
         for key in opened[connection] ?? [] { sessions[key]?.endFetch() }

@@ -94,11 +94,9 @@ struct SharePartition: Sendable {
         return hasChanged || movesEnd
     }
 
-    /// Locks records of one batch; returns whether it has locked any.
+    /// Locks consecutive records of one batch.
     mutating func acquire(_ batch: Range<Int64>, countMax: Int, into acquisition: inout Acquisition)
-        -> Bool
     {
-        let before = acquisition.recordCount
         // The limit of a response that takes whole batches applies between them.
         let wanted = acquisition.isExact ? acquisition.recordsMax : .max
         func lock(_ offsets: Range<Int64>, deliveries: Int16) -> SpanList.State {
@@ -114,7 +112,7 @@ struct SharePartition: Sendable {
             spans.update(taken) { lock($0.offsets, deliveries: $0.state.deliveries) }
             guard isAlone else { continue }
             acquisition.recordsMax = 1
-            return true
+            return
         }
         let room = min(countMax - spans.recordCount, wanted - acquisition.recordCount)
         if batch.contains(end), room > 0 {
@@ -122,7 +120,6 @@ struct SharePartition: Sendable {
             spans.append(taken, lock(taken, deliveries: 0))
             end = taken.upperBound
         }
-        return acquisition.recordCount > before
     }
 
     // MARK: Ending deliveries
@@ -150,6 +147,11 @@ struct SharePartition: Sendable {
     /// Releases the records of a session; returns whether it had any.
     mutating func release(of owner: UInt64, at now: Int64) -> Bool {
         endLocks(0..<end, as: .release, at: now) { $0.owner == owner }
+    }
+
+    /// Makes the records of a session available without counting their delivery, as a failover does.
+    mutating func unlock(of owner: UInt64) {
+        spans.update { $0.state.owner == owner ? .init(deliveries: $0.state.deliveries) : $0.state }
     }
 
     /// Ends the locks and backoffs that are due; returns whether any were.

@@ -183,6 +183,11 @@ final class ShareSession {
         context.footprint -= footprint
     }
 
+    /// Gives up the records of the session without counting their delivery.
+    func unlock() {
+        for partition in rows.map(\.partition) + forgotten { leader(of: partition)?.unlock(of: id) }
+    }
+
     // MARK: Fetching
 
     /// Lets a waiting fetch take an offer before other sessions do.

@@ -194,7 +194,7 @@ final class KafkaConnection: ChannelDuplexHandler {
         client = nil
         for fetch in fetches.values { fetch.cancel() }
         fetches = [:]
-        if isSharing { scope.closeShares(of: identity.id) }
+        if isSharing { scope.closeShares(of: identity.id, isDismissal: isDraining) }
         joining?.cancel()
         joining = nil
         for request in underWay { request.produce?.count(in: intake.budget) }

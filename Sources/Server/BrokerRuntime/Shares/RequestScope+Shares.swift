@@ -53,8 +53,12 @@ extension RequestScope {
     }
 
     /// Closes the share sessions of the caller's connection, and releases their records.
-    package func closeShares(of connection: UInt64) {
-        broker.shares.run { $0.node.disconnect(connection) }
+    ///
+    /// - Parameter isDismissal: Whether the server has ended it, so that the deliveries do not count.
+    package func closeShares(of connection: UInt64, isDismissal: Bool) {
+        broker.shares.run {
+            isDismissal ? $0.node.dismiss(connection) : $0.node.disconnect(connection)
+        }
     }
 
     /// Sets start offsets of a share group without members, and creates a missing one; requires READ on it.

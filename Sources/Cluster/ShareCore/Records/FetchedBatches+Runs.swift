@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import CommitLog
+internal import Records
+
+extension FetchedBatches {
+    /// The most bytes that the node's thread decompresses for a batch.
+    private static let inflatedSizeMax = 8 << 20
+
+    /// The ranges of offsets that have records; `nil` if the batches are too large to open.
+    var recordRuns: [Range<Int64>]? {
+        var runs: [Range<Int64>] = []
+        func note(_ offset: Offset, size: Int) -> Bool {
+            let continues = runs.last?.upperBound == offset.rawValue
+            let first = continues ? runs.removeLast().lowerBound : offset.rawValue
+            runs.append(first..<offset.advanced(by: 1).rawValue)
+            return false
+        }
+        do throws(BatchError) {
+            try forEachRecord(inflatedSizeMax: Self.inflatedSizeMax, where: note) { _ in true }
+            return runs
+        } catch {
+            // Clients then report the removed offsets as gaps.
+            return nil
+        }
+    }
+}
