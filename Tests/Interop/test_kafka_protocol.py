@@ -70,7 +70,8 @@ def test_api_versions_has_what_clients_of_ten_years_want(wire):
 def test_only_documented_keys_are_advertised(wire):
     keys = [row.api_key for row in wire.ask(api_versions()).api_keys]
     assert len(set(keys)) == len(keys) and keys == sorted(keys)
-    assert max(keys) <= 75
+    # Beyond 75 only the requests of share consumers and their administration.
+    assert [key for key in keys if key > 75] == [76, 77, 78, 79, 90, 91, 92]
     # Of what only brokers say to each other nothing, and of telemetry neither: clients stay quiet.
     assert not set(keys) & {*range(4, 8), *range(52, 55), 56, 58, 59, 62, 63, 67, 70, 71, 72, 73}
 

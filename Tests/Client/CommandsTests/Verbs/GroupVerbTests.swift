@@ -150,7 +150,7 @@ struct GroupVerbTests {
                 server, "reset", "billing", "-t", "orders", "--to", "start", typing: "billing\n")
             #expect(typed.status == .success, "\(typed.captured.console)")
             #expect(
-                typed.captured.console.contains("creates it, with offsets in 2 partitions"))
+                typed.captured.console.contains("a consumer group, with offsets in 2 partitions"))
 
             for value in ["1", "2", "3"] {
                 try await server.client.produce("orders", key: "k", value: value)
