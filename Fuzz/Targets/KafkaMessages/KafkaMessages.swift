@@ -29,7 +29,9 @@ private func readAgain<Message: KafkaMessage>(
     do {
         let first = try type.init(from: &reader, version: version)
         // Records are places in the bytes read, which cannot be written.
-        guard !(first is ProduceRequest), !(first is FetchResponse) else { return }
+        if first is ProduceRequest || first is FetchResponse || first is ShareFetchResponse {
+            return
+        }
         var writer = KafkaWriter()
         first.encode(into: &writer, version: version)
         let second = try writer.bytes.withUnsafeBytes { written in

@@ -85,6 +85,14 @@ struct Decoded {
                 }
             }
             return produce
+        case var fetch as ShareFetchResponse:
+            for topic in fetch.responses.indices {
+                for partition in fetch.responses[topic].partitions.indices {
+                    let records = fetch.responses[topic].partitions[partition].records
+                    fetch.responses[topic].partitions[partition].records = copied(records)
+                }
+            }
+            return fetch
         case var fetch as FetchResponse:
             for topic in fetch.responses.indices {
                 for partition in fetch.responses[topic].partitions.indices {
