@@ -313,6 +313,31 @@ def test_offsets_that_a_recovery_gives_again_are_delivered(binary, tmp_path, req
         Team(queue).drain(range(100, 140))
 
 
+def test_a_partition_that_is_lost_twice_is_delivered_from_its_start(binary, tmp_path, request):
+    cluster = Cluster(binary, tmp_path, 5)
+    request.addfinalizer(cluster.kill)
+    servers = cluster.start().servers
+    with Queue(servers.values()) as queue:
+        queue.command("topic", "config", queue.name, "--set", "replicas=1")
+        eventually(lambda: run(binary, servers[1], "cluster", "move", queue.name, "0", "--to", "5",
+                               "--wait").returncode == 0, 2 * SECONDS, "the move")
+        for first in (0, 100):
+            produce(queue, range(first, first + 10))
+            Team(queue).drain(range(first, first + 10)).close()
+            lost = cluster.leader(queue.name)
+            servers.pop(lost).kill()
+            # No server remembers the partition's term after a restart.
+            for server in servers.values():
+                server.kill()
+            for server in servers.values():
+                server.start()
+            eventually(lambda lost=lost: run(
+                binary, queue.running[0], "cluster", "recover", str(lost), "--yes").returncode == 0,
+                4 * SECONDS, "the recovery")
+        produce(queue, range(200, 220))
+        Team(queue).drain(range(200, 220))
+
+
 @pytest.mark.parametrize(("count", "limit"), [(10_000, 200), (1_000_000, 5000)])
 def test_a_group_crosses_offsets_without_records(make_server, count, limit):
     def keyed(pairs):

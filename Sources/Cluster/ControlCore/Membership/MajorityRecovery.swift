@@ -39,6 +39,8 @@ package final class MajorityRecovery {
     private static let connectionTime: Int64 = 10_000
     /// How often the replicas are listed again, and the milliseconds before each time.
     private static let (relistingsMax, relistingPause): (Int, Int64) = (50, 100)
+    /// The terms that a partition without any replica left is assumed to have used in each assignment.
+    private static let termsPerAssignment: UInt64 = 1 << 16
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -339,7 +341,8 @@ package final class MajorityRecovery {
             guard case .restoration(let id) = Survivors.outlook(of: survivors),
                 let source = survivors.first(where: { $0.id == id })
             else { continue }
-            let known = context.view.leader(of: group)?.term ?? .zero
+            var known = context.view.leader(of: group)?.term ?? .zero
+            if source.lastIndex == .zero { known = max(known, termBound(of: group)) }
             orders[id.server, default: []].append(
                 GroupRestoration(
                     group: group, lastIndex: source.lastIndex, lastTerm: source.lastTerm,
@@ -352,6 +355,18 @@ package final class MajorityRecovery {
                 ["server": "\(entry.key)", "groups": "\(entry.value.count)"])
             context.call(entry.key, RestoreCall(orders: entry.value), then: finishing(done))
         }
+    }
+
+    /// A term above those of a partition's lost replicas, which no remaining server may know.
+    ///
+    /// Each recovery raises the partition's assignment. Clients and share groups would take a term that
+    /// is used again for the same log.
+    private func termBound(of group: GroupID) -> Term {
+        guard let topic = context.state.topic(id: group.topic),
+            let placement = context.state.placement(of: group)
+        else { return .zero }
+        let rise = UInt64(placement.assignment) * Self.termsPerAssignment
+        return Term(topic.initialTerm + min(rise, ClusterState.termFloorMax / 2))
     }
 
     private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
