@@ -9,11 +9,13 @@ import types
 import pytest
 from confluent_kafka import AcknowledgeType, Producer, ShareConsumer
 
+import share_wire
 from browser import chromium, expect, violations
 from cluster import SECONDS, Cluster
 from console_site import Console
 from prometheus import scrape
 from server import environment, eventually
+from transaction_wire import GROUPS, lead, part
 
 START, TARGET = "share.auto.offset.reset", "errors.deadletterqueue.topic.name"
 ENABLED = "errors.deadletterqueue.group.enable"
@@ -150,6 +152,36 @@ def test_command_line_and_metrics(binary, cluster):
     assert queue.describe()["offsets"] == []
     queue.run("group delete jobs --yes")
     assert "jobs" not in table(queue.run("group list"))
+
+
+def test_the_lag_includes_unread_partitions_and_stuck_records(cluster):
+    def metric(name):
+        prefix = f'cordwood_group_{name}{{group="{queue.name}"}} '
+        return sum(float(line.removeprefix(prefix)) for server in cluster.servers.values()
+                   for line in scrape(server.admin)[1].decode().split("\n")
+                   if line.startswith(prefix))
+
+    def lags():
+        shown = json.loads(queue.command("group", "describe", queue.name, "-o", "json"))
+        return [row["lag_records"] for row in shown["offsets"]], metric("total_lag_records")
+
+    with share_wire.Queue(cluster.servers.values()) as queue:
+        cluster.wait_until_in_sync(queue.name)
+        # The position then passes from the coordinator to another server.
+        leader = cluster.leader(GROUPS, part(queue.name)) % 3 + 1
+        lead(cluster, queue.name, 0, leader)
+        queue.produce(3)
+        worker = queue.worker(cluster.servers[leader])
+        eventually(lambda: lags() == ([3], 3))
+
+        assert list(worker.take()) == [0, 1, 2]
+        worker.acknowledge((1, 2, share_wire.ACCEPT))
+        age = eventually(lambda: (seconds := metric("max_lag_seconds")) >= 5 and seconds)
+        queue.produce(2)
+        assert list(worker.take()) == [3, 4]
+        worker.acknowledge((3, 3, share_wire.ACCEPT))
+        eventually(lambda: lags() == ([2], 2))
+        assert metric("max_lag_seconds") >= age
 
 
 def test_console(binary, cluster):

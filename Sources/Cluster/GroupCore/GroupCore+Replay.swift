@@ -100,17 +100,17 @@ extension GroupCore {
     }
 
     /// Calls `body` with each group and each topic that it is subscribed to or has offsets in, and with
-    /// these offsets.
+    /// these offsets; those of a share group are its start offsets.
     package func walkTopics(
-        _ body: (_ group: String, _ topic: String, [(Int32, CommittedOffset)], _ isSubscribed: Bool)
+        _ body: (_ group: String, _ topic: String, [GroupOverview.Commit], _ isSubscribed: Bool)
             -> Void
     ) {
         for id in groups.ids {
             guard let group = groups[id] else { continue }
             let subscribed = group.subscribedTopics
-            for topic in subscribed.union(group.offsets.topics.keys).sorted() {
-                let rows = group.offsets.topics[topic].map { Array(zip($0.keys, $0.values)) }
-                body(id, topic, rows ?? [], subscribed.contains(topic))
+            let commits = Dictionary(grouping: group.commits(turn.topics), by: \.partition.topic)
+            for topic in subscribed.union(commits.keys).sorted() {
+                body(id, topic, commits[topic] ?? [], subscribed.contains(topic))
             }
         }
     }

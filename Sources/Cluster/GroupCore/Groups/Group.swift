@@ -166,7 +166,7 @@ struct Group: Sendable {
 
     /// The topics that consumers in the group are subscribed to.
     var subscribedTopics: Set<String> {
-        guard membership.protocolType == ConsumerGroup.protocolType else { return [] }
+        guard membership.protocolType == ConsumerGroup.protocolType || isShare else { return [] }
         // The matches of a pattern show only in the assignment.
         let assigned = membership.consumer?.overview.members.flatMap { $0.target.map(\.topic) }
         return (membership.subscribedTopics ?? []).union(assigned ?? [])
@@ -176,9 +176,15 @@ struct Group: Sendable {
         var overview = membership.overview
         overview.subscribedTopics = subscribedTopics
         if isDead { overview.state = .dead }
-        overview.commits = shareCommits(topics)
-        offsets.walk { overview.commits.append(GroupOverview.Commit(partition: $0, committed: $1)) }
+        overview.commits = commits(topics)
         return overview
+    }
+
+    /// The committed offsets, or the start offsets of a share group, by topic and partition.
+    func commits(_ topics: GroupTopics) -> [GroupOverview.Commit] {
+        var commits = shareCommits(topics)
+        offsets.walk { commits.append(GroupOverview.Commit(partition: $0, committed: $1)) }
+        return commits
     }
 
     // MARK: Records

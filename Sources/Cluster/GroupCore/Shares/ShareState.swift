@@ -71,6 +71,8 @@ public struct ShareState: Sendable, Equatable {
     /// The offset before which all records are finished.
     package var start: Int64 { spans.first?.offsets.lowerBound ?? end }
     package var inFlightCount: Int { spans.reduce(0) { $0 + $1.offsets.count } }
+    /// The number of finished offsets after the ``start``.
+    package var finishedCount: Int64 { end - start - Int64(inFlightCount) }
 
     /// The number of records that wait for their dead letters.
     package var archivingCount: Int {

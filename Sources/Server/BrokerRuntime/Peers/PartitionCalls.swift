@@ -179,7 +179,12 @@ extension BacklogCall.Response {
 /// with the groups' facts, and that server.
 struct PositionsCall: PeerCall {
     /// For each position: topic id, u32 partition, offset, the u16 size of the group's id and its UTF-8.
+    ///
+    /// With the partition's highest bit, the number of finished offsets follows as an i64. Only share
+    /// groups have it, so earlier releases never get it.
     struct Response: PeerPayload, Equatable {
+        private static let finishedFlag: UInt32 = 1 << 31
+
         var positions: [GroupPosition]
     }
 
@@ -202,10 +207,17 @@ extension PositionsCall {
 extension PositionsCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         positions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
-            let (partition, offset) = (try reader.group(), Offset(try reader.integer(Int64.self)))
+            let (place, offset) = (try reader.group(), Offset(try reader.integer(Int64.self)))
             let name = try reader.fixed(Int(reader.integer(UInt16.self)))
+            let number = place.partition & ~Self.finishedFlag
+            let finishedCount: Int64 = number == place.partition ? 0 : try reader.integer()
+            guard number == place.partition || finishedCount > 0 else {
+                throw ByteReader.Malformed()
+            }
             return GroupPosition(
-                group: String(decoding: name, as: UTF8.self), partition: partition, offset: offset)
+                group: String(decoding: name, as: UTF8.self),
+                partition: GroupID(high: place.high, low: place.low, partition: number),
+                offset: offset, finishedCount: finishedCount)
         }
     }
 
@@ -213,10 +225,13 @@ extension PositionsCall.Response {
         for position in positions {
             // Kafka's protocol and gRPC allow no longer ids.
             let name = position.group.utf8.prefix(Int(UInt16.max))
-            bytes.append(position.partition)
+            let (place, hasFinished) = (position.partition, position.finishedCount > 0)
+            let number = place.partition | (hasFinished ? Self.finishedFlag : 0)
+            bytes.append(GroupID(high: place.high, low: place.low, partition: number))
             bytes.appendBigEndian(position.offset.rawValue)
             bytes.appendBigEndian(UInt16(name.count))
             bytes += name
+            if hasFinished { bytes.appendBigEndian(position.finishedCount) }
         }
     }
 }

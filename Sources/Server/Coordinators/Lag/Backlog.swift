@@ -23,6 +23,12 @@ package struct Backlog: Sendable, Equatable {
         self.milliseconds = milliseconds
     }
 
+    /// The records without those that a share group has finished after its start offset.
+    func records(from start: Offset, without finishedCount: Int64) -> Int64 {
+        guard finishedCount > 0, start >= .zero, start <= highWatermark else { return records }
+        return min(records, max(0, highWatermark.rawValue - start.rawValue - finishedCount))
+    }
+
     /// Measures the backlog from the partition's bounds and the group's next record.
     ///
     /// Deleted records do not count: an offset before the log start is taken as the log start. Nor do

@@ -74,12 +74,9 @@ struct GroupBatchDescriber {
             (row.logStartOffset, row.highWatermark) = (
                 backlog?.logStartOffset, backlog?.highWatermark
             )
-            (row.lag, row.lagMilliseconds) = (backlog?.records, backlog?.milliseconds)
-            if let backlog, let share = row.share {
-                // Finished records behind the start offset do not count.
-                let new = max(0, backlog.highWatermark.rawValue - share.end)
-                row.lag = min(backlog.records, new + Int64(share.inFlightCount))
-            }
+            row.lag = backlog?.records(
+                from: row.committedOffset, without: row.share?.finishedCount ?? 0)
+            row.lagMilliseconds = backlog?.milliseconds
             return row
         }
         return groups.map { group in
@@ -186,7 +183,6 @@ extension GroupDescription {
             protocolName: overview.protocolName, generation: overview.generation,
             members: members, offsets: offsets, type: shareType ?? overview.type.rawValue,
             assignmentEpoch: overview.assignmentEpoch)
-        guard !overview.isShare else { return }
         let committed = Set(Self.owned(commits.map(\.partition)))
         let read = overview.subscribedTopics.union(committed.map(\.topic)).flatMap { topic in
             (0..<partitionCount(topic)).map { OwnedPartition(topic: topic, partition: $0) }
@@ -194,7 +190,8 @@ extension GroupDescription {
         uncommitted = Set(read).union(owners.keys).subtracting(committed).sorted().map {
             GroupOffsetDescription(
                 topic: $0.topic, partition: $0.partition, committedOffset: .zero, metadata: "",
-                commitTime: .none, memberID: owners[$0])
+                commitTime: .none, memberID: owners[$0],
+                share: overview.isShare ? ShareState(start: 0) : nil)
         }
     }
 

@@ -99,7 +99,8 @@ final class GroupLags: Sendable {
             let backlog = try await Backlog.measure(partition, from: position.offset)
             return GroupLagFigure(
                 group: position.group, topic: partition.topic, partition: partition.number,
-                lagRecords: backlog.records, lagMilliseconds: backlog.milliseconds ?? 0)
+                lagRecords: backlog.records(from: position.offset, without: position.finishedCount),
+                lagMilliseconds: backlog.milliseconds ?? 0)
         } catch {
             // The topic was deleted, or the partition cannot be read.
             return nil

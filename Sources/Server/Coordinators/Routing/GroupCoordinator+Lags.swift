@@ -61,24 +61,19 @@ extension GroupCoordinator {
             guard size < Self.positionsSizeMax, let id = ids[topic], let ledCount = ledCounts[id]
             else { return }
             // A commit may have been in flight while its topic was deleted and created anew.
-            let current = offsets.filter { $1.topicID == 0 || $1.topicID == id.number }
-            var found = current.map { (GroupID(topic: id, partition: Int($0)), $1.offset) }
-                .filter { led.contains($0.0) }
+            let current = offsets.filter { [0, id.number].contains($0.committed.topicID) }
+            var found = current.map {
+                GroupPosition(
+                    group: group,
+                    partition: GroupID(topic: id, partition: Int($0.partition.partition)),
+                    offset: $0.committed.offset, finishedCount: $0.share?.finishedCount ?? 0)
+            }.filter { led.contains($0.partition) }
             if found.count < ledCount, isSubscribed || !current.isEmpty {
-                found.append((GroupID(topic: id, partition: Int(GroupPosition.uncommitted)), .zero))
+                let others = GroupID(topic: id, partition: Int(GroupPosition.uncommitted))
+                found.append(GroupPosition(group: group, partition: others, offset: .zero))
             }
-            size += found.count * (30 + group.utf8.count)
-            positions += found.map { GroupPosition(group: group, partition: $0, offset: $1) }
-        }
-        core.walkShares { key, state in
-            let partition = GroupID(
-                topic: TopicID(number: key.partition.topicID),
-                partition: Int(key.partition.partition))
-            guard size < Self.positionsSizeMax, led.contains(partition) else { return }
-            size += 30 + key.group.utf8.count
-            // The offset at which a consumer group would have the same lag.
-            let offset = Offset(state.end - Int64(state.inFlightCount))
-            positions.append(GroupPosition(group: key.group, partition: partition, offset: offset))
+            size += found.reduce(0) { $0 + ($1.finishedCount > 0 ? 38 : 30) + group.utf8.count }
+            positions += found
         }
         return positions
     }

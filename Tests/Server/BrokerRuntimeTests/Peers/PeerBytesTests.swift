@@ -49,10 +49,16 @@ struct PeerBytesTests {
             check(kind: 14, AuditCall(bytes: Array("{}\n{}".utf8)), "7b7d 0a 7b7d", .init(), "")
         case .positions:
             let position = GroupPosition(group: "ab", partition: group, offset: 258)
+            let shared = GroupPosition(group: "c", partition: group, offset: 1, finishedCount: 3)
             check(
                 kind: 15, PositionsCall(part: 5, leader: 2), "0000000000000005 0000000000000002",
                 .init(positions: [position]),
                 "0000000000000001 ffffffffffffffff 00000007 0000000000000102 0002 6162")
+            check(
+                kind: 15, PositionsCall(part: 5, leader: 2), "0000000000000005 0000000000000002",
+                .init(positions: [shared]),
+                "0000000000000001 ffffffffffffffff 80000007 0000000000000001 0001 63 0000000000000003"
+            )
         case .redeem: check(kind: 18, RedeemCall(bytes: [1, 2]), "0102", .init(bytes: [3]), "03")
         case .transactionSteps: try checkTransactionSteps()
         case .transactionStates: try checkTransactionStates()
