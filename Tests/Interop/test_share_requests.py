@@ -261,6 +261,32 @@ def test_a_renewed_lock_holds(server):
     pytest.fail("no renewal succeeded")
 
 
+def test_locks_outlast_the_idle_timeout(make_server):
+    server = make_server({"limits.connection.idle": "2s"})
+    with Queue([server]) as queue:
+        worker = holding(queue, 1)
+        with Wire(server) as later:
+            later.ask(api_versions())
+            assert later.socket.recv(1) == b""
+        worker.acknowledge((0, 0, ACCEPT))
+
+
+def test_a_quota_delays_records_and_no_acknowledgement(make_server):
+    server = make_server({})
+    server.command("quota", "set", "--client-id", "*", "--read", "1KB")
+    with Queue([server]) as queue:
+        queue.configure({LOCK: 20_000})
+        queue.append(batch([bytes(100_000)]))
+        worker = queue.worker()
+        response = worker.fetch(wait=SECONDS)
+        assert acquired(response) == {0: 1} and not response.throttle_time
+        queue.produce(1)
+        response = worker.fetch((0, 0, ACCEPT), wait=1)
+        assert error(response) == NONE and not acquired(response)
+        server.command("quota", "remove", "--client-id", "*")
+        assert worker.take() == {1: 1}
+
+
 def test_other_records_pass_one_in_backoff(queue):
     queue.configure({BACKOFF: HOUR, "share.retry.backoff.max.ms": HOUR})
     worker = holding(queue, 1)
@@ -455,7 +481,6 @@ def test_dead_letters_wait_for_a_repair_of_their_topic(queue, fault):
         "disabled": (lambda: queue.enable_target(False), lambda: queue.enable_target(True)),
         "deleted": (lambda: queue.command("topic", "delete", queue.target, "--yes"),
                     lambda: queue.create(queue.target, settings={ENABLE: "true"})),
-        # A compacted topic refuses records without a key.
         "unwritable": (lambda: set_policy("compact"), lambda: set_policy("delete"))}[fault]
     queue.add_target()
     queue.configure({IN_FLIGHT: 2})
@@ -469,6 +494,13 @@ def test_dead_letters_wait_for_a_repair_of_their_topic(queue, fault):
     assert worker.take() == {2: 1}
     assert [letter["value"] for letter in queue.letters()] == [b"0", b"1"]
     eventually(lambda: not queue.is_blocked())
+
+
+@pytest.mark.parametrize("setting", [
+    {"cleanup.policy": "delete,compact"}, {"confluent.value.schema.validation": "true"}], ids=str)
+def test_a_topic_that_refuses_some_records_takes_no_dead_letters(queue, setting):
+    queue.create(queue.target, settings={ENABLE: "true", **setting})
+    assert queue.try_configure({TARGET: queue.target}) == ErrorCode.invalid_config
 
 
 @pytest.mark.parametrize("remedy", ["setting", "reset", "deletion"])

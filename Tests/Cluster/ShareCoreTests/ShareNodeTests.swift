@@ -142,6 +142,54 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.start == 20)
     }
 
+    @Test("a lower backoff also shortens those that have begun")
+    func lowerBackoff() throws {
+        let server = try ShareServer(records: 1, settings: [.backoff: "50000"])
+        server.fetch()
+        server.end(0...0, .release)
+        let reply = server.fetch()
+        try server.configure([.backoff: "1000"])
+        server.settle()
+        server.pass(999)
+        #expect(reply.response == nil)
+        server.pass(1)
+        #expect(reply.offsets == [0])
+    }
+
+    @Test("a delayed fetch stores its acknowledgements at once, and leaves records to others")
+    func delay() throws {
+        let server = try ShareServer(records: 3)
+        server.fetch(1)
+        let delayed = server.send {
+            $0.partitions[TestCoordinator.partition] = [
+                Acknowledgement(first: 0, last: 0, kinds: [1])
+            ]
+            $0.fetch = ShareRequest.Fetch(recordsMax: 500, waitMax: 5000)
+            $0.fetch?.delay = 2000
+        }
+        #expect(server.coordinator.state?.start == 1)
+        #expect(server.fetch(1, as: 2).offsets == [1])
+        server.pass(1999)
+        #expect(delayed.response == nil)
+        server.pass(1)
+        #expect(delayed.offsets == [2])
+    }
+
+    @Test("a write of dead letters that does not end is reported until it does")
+    func slowLetters() throws {
+        let server = try ShareServer(records: 1, settings: withLetters)
+        server.fetch()
+        server.holdsLetters = true
+        server.end(0...0, .reject)
+        server.pass(10_000)
+        #expect(server.node.deadLetterFailures == [])
+        server.pass(10_000)
+        #expect(server.node.deadLetterFailures.map(\.group) == ["g"])
+        server.releaseCalls()
+        #expect(server.node.deadLetterFailures == [])
+        #expect(server.letters.count == 1)
+    }
+
     @Test("a backoff ends while no member is connected, and then nothing is left")
     func idle() throws {
         let server = try ShareServer(records: 1, settings: [.backoff: "1000"])

@@ -67,6 +67,7 @@ final class ShareServer: ShareHost {
     var footprintMax = Int.max
     var isDeposed = false
     var holdsCalls = false
+    var holdsLetters = false
     var letterFault: Fault?
     var letterSizeMax = 1 << 20
     /// The number of completions that run before the server stands still.
@@ -239,6 +240,7 @@ final class ShareServer: ShareHost {
             letters += try batch.call.batch.withUnsafeBytes { try RecordBatch.decode($0) }
             return batch.end
         }
+        if holdsLetters { held.append(steps.removeLast()) }
     }
 
     private func later<Value>(

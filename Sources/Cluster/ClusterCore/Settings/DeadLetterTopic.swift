@@ -27,6 +27,20 @@ package enum DeadLetterTopic {
             throw Fault(
                 .invalidSetting, "the dead-letter topic \(name) does not have \(setting)=true")
         }
+        if let rule = topic.overrides.first(where: refusesRecords) {
+            throw Fault(
+                .invalidSetting,
+                "the dead-letter topic \(name) has \(rule.name)=\(rule.value), so it would refuse "
+                    + "some dead letters", hint: "Reset that setting, or use another topic.")
+        }
         return topic
+    }
+
+    /// Whether a setting refuses records by their content; one such letter would block all later ones.
+    private static func refusesRecords(_ setting: TopicOverride) -> Bool {
+        guard setting.name == TopicSettingDefinition.policyName else {
+            return setting.name.hasSuffix(".schema.validation") && setting.value == "true"
+        }
+        return setting.value.split(separator: ",").contains("compact")
     }
 }

@@ -20,6 +20,8 @@ final class ShareLeader {
     private static let retryDelay: Int64 = 250
     /// Milliseconds before a change that no client waits for is stored, and between attempts at dead letters.
     private static let idleDelay: Int64 = 1000
+    /// Milliseconds after which a write of dead letters counts as blocked; longer than its call may take.
+    private static let letterPatience: Int64 = 15_000
 
     let key: ShareKey
     private(set) var id: UInt64 = 0
@@ -39,6 +41,8 @@ final class ShareLeader {
     private var readTime = Int64.max
     /// The same for a write of dead letters.
     private var letterTime = Int64.min
+    /// The time at which the write of dead letters in flight counts as blocked.
+    private var letterAlarm = Int64.max
     /// The bytes of an offset in the last read, which size the next one.
     private(set) var offsetSize = 256
 
@@ -73,7 +77,7 @@ final class ShareLeader {
 
     func followSettings() {
         let current = settings
-        records?.settings = current
+        records?.follow(current, at: context.now)
         wake()
     }
 
@@ -94,7 +98,8 @@ final class ShareLeader {
         if sessions.isEmpty, writer.isIdle, deadline == .max, writer.durable.archivingCount == 0 {
             return end(because: Fault(.cancelled, "the share partition is not in use"))
         }
-        for time in [deadline, writer.deadline, readTime, letterTime] where time > now {
+        for time in [deadline, writer.deadline, readTime, letterTime, letterAlarm] where time > now
+        {
             context.agenda.wake(id, at: time)
         }
         for session in sessions where session.isWaiting {
@@ -125,6 +130,9 @@ final class ShareLeader {
             writer.request(at: now + Self.idleDelay)
         }
         if letterTime <= now { writeDeadLetters() }
+        if letterAlarm <= now {
+            context.blocked[key] = "a write has not ended; it may be waiting for memory.responses"
+        }
         if let records, let state = writer.begin(records, at: now) { write(state) }
         answerWaiters(
             at: now,
@@ -198,12 +206,13 @@ final class ShareLeader {
         guard let target = current.settings.deadLetterTopic else {
             return archive(due, before: .max, hasDeadLetters: false)
         }
-        letterTime = .max
+        (letterTime, letterAlarm) = (.max, context.now + Self.letterPatience)
         let letters = DeadLetters(
             key: key, target: target, source: log.topic,
             copiesRecords: current.settings.deadLettersCopy, spans: due)
         context.host.write(letters) { [self] result in
             guard !hasEnded else { return }
+            letterAlarm = .max
             switch result {
             case .success(let end): archive(due, before: end, hasDeadLetters: true)
             case .failure(let fault):

@@ -11,8 +11,8 @@ internal import GroupCore
 struct StateWriter {
     typealias Callback = (Fault?) -> Void
 
-    /// Milliseconds before a failed write is repeated.
-    static let retryDelay: Int64 = 100
+    /// Milliseconds before a failed write is repeated, doubled with each failure.
+    private static let retryDelays: ClosedRange<Int64> = 100...1600
     /// Milliseconds for which a caller waits; less than the request timeouts of clients.
     static let waitMax: Int64 = 15_000
 
@@ -24,6 +24,7 @@ struct StateWriter {
     private var isWriting = false
     private var dueTime = Int64.max
     private var pauseEnd = Int64.min
+    private var retryDelay = retryDelays.lowerBound
     private var waiters: Deque<(sequence: UInt64, deadline: Int64, callback: Callback)> = []
 
     var isIdle: Bool { !isWriting && dueTime == .max }
@@ -60,9 +61,10 @@ struct StateWriter {
         precondition(isWriting, "no write of the share state is in flight")
         (isWriting, hasFailed) = (false, written == nil)
         if let written {
-            durable = written
+            (durable, retryDelay) = (written, Self.retryDelays.lowerBound)
         } else {
-            (dueTime, pauseEnd) = (now, now + Self.retryDelay)
+            (dueTime, pauseEnd) = (now, now + retryDelay)
+            retryDelay = min(2 * retryDelay, Self.retryDelays.upperBound)
         }
     }
 

@@ -25,7 +25,7 @@ struct SharePartition: Sendable {
         var isRepeat = false
     }
 
-    var settings: ShareSettings
+    private(set) var settings: ShareSettings
     /// The first offset that was never delivered or skipped.
     private(set) var end: Int64
     private(set) var spans = SpanList()
@@ -51,6 +51,18 @@ struct SharePartition: Sendable {
         (state.end, state.counts) = (end, counts)
         state.spans = spans.all.map {
             ShareState.Span($0.offsets, $0.state.status, deliveries: $0.state.deliveries)
+        }
+    }
+
+    /// Takes other settings, which may shorten the backoffs that have begun.
+    mutating func follow(_ settings: ShareSettings, at now: Int64) {
+        guard settings != self.settings else { return }
+        self.settings = settings
+        spans.update { span in
+            var state = span.state
+            let end = now + settings.backoff(afterDeliveries: state.deliveries)
+            if state.status == .delayed { state.deadline = min(state.deadline, end) }
+            return state
         }
     }
 

@@ -15,6 +15,8 @@ package struct ShareRequest: Sendable {
         package var recordsMax: Int
         /// Milliseconds to wait for records.
         package var waitMax: Int64
+        /// Milliseconds for which the fetch takes no records, since the client has used up its quota.
+        package var delay: Int64 = 0
         /// Whether ``recordsMax`` holds within a batch too.
         package var isExact = false
         /// The estimated size of the records that ends the wait.

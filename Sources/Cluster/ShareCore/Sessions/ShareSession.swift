@@ -30,6 +30,8 @@ final class ShareSession {
         let request: ShareRequest
         let respond: (ShareResponse) -> Void
         var response = ShareResponse()
+        /// The time from which the call may take records.
+        var start = Int64.min
         /// The end of the wait for records.
         var deadline = Int64.min
         var waitStart: Int64?
@@ -103,7 +105,8 @@ final class ShareSession {
             call.response.rows[partition] = row
         }
         if let fetch, fetch.recordsMax > 0 {
-            (fetching, call.deadline) = (call, context.now + fetch.waitMax)
+            fetching = call
+            (call.start, call.deadline) = (context.now + fetch.delay, context.now + fetch.waitMax)
         }
         proceed(call)
     }
@@ -206,6 +209,10 @@ final class ShareSession {
         context.agenda.wake(
             id, at: now < call.deadline ? call.deadline : call.deadline + Self.patience)
         guard !isReading else { return }
+        guard now >= call.start else {
+            context.agenda.wake(id, at: call.start)
+            return wait(call, at: now)
+        }
         followSettings()
         var plan = ReadPlan(fetch, settings.values.isolation)
         var served: Int?
@@ -216,14 +223,16 @@ final class ShareSession {
             }
         }
         isGathering = served != nil && !plan.isEnough
-        guard let served, plan.isEnough || now >= call.deadline else {
-            call.waitStart = call.waitStart ?? now
-            if now >= call.deadline { endFetch() }
-            return
-        }
+        guard let served, plan.isEnough || now >= call.deadline else { return wait(call, at: now) }
         (firstPlace, isReading) = (served + 1, true)
         for leader in plan.leaders { leader.beginRead(by: self) }
         plan.run(on: context.host) { [self, plan] in deliver($0, of: plan, call, fetch) }
+    }
+
+    /// Lets a fetch without records wait until its deadline.
+    private func wait(_ call: Call, at now: Int64) {
+        call.waitStart = call.waitStart ?? now
+        if now >= call.deadline { endFetch() }
     }
 
     /// The records of a row that the call may get; notes the fault of a row that has none.

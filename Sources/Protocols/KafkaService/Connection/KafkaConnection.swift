@@ -109,6 +109,8 @@ final class KafkaConnection: ChannelDuplexHandler {
     var fetches: [UInt64: FetchCall] = [:]
     /// Whether the connection may have share sessions.
     var isSharing = false
+    /// Their longest lock in milliseconds, which delays the idle timeout: closing releases the records.
+    var lockDuration: Int64 = 0
     /// The join under way, which is cancelled when the connection closes.
     var joining: Task<Void, Never>?
 
@@ -642,7 +644,7 @@ final class KafkaConnection: ChannelDuplexHandler {
             close(because: "no request within \(settings.requestTimeMax) ms of connecting")
         } else if let fault = loginFault(at: now) {
             close(because: fault)
-        } else if underWay.isEmpty, idle > settings.idleMax / 1000 {
+        } else if underWay.isEmpty, idle > (settings.idleMax + lockDuration) / 1000 {
             logger.debug("closed an idle Kafka connection", metadata: ["client": "\(clientHost)"])
             closeChannel()
         }

@@ -33,6 +33,9 @@ extension KafkaConnection {
                 fetch.bytesMax, Self.shareBytesMax, settings.fetchBytesMax,
                 pace.size(in: responses),
                 handlers.broker.usage.answerSizeMax(for: caller, clientID: context.clientID))
+            // A throttle time would also hold back acknowledgements, until their locks have ended.
+            fetch.delay = handlers.broker.usage.add(
+                0, .consumedBytes, of: caller, clientID: context.clientID)
             own.fetch = fetch
         }
         submit(own, context, answer) { $0.finishFetch($1, version, answer) }
@@ -54,7 +57,11 @@ extension KafkaConnection {
     ) {
         do throws(Fault) {
             try context.scope.share(request) { outcome in
-                answer.loop.execute { finish(answer.connection.value, outcome) }
+                answer.loop.execute {
+                    let connection = answer.connection.value
+                    connection.lockDuration = max(connection.lockDuration, outcome.lockDuration)
+                    finish(connection, outcome)
+                }
             }
             isSharing = true
         } catch {
@@ -67,16 +74,15 @@ extension KafkaConnection {
         guard !closeIfUserIsRemoved() else { return }
         noteFaults(of: outcome, in: .shareFetch, answer.id)
         let batches = outcome.rows.sorted { $0.key < $1.key }.compactMap(\.value.batches)
-        let wait = handlers.broker.usage.add(
+        handlers.broker.usage.add(
             batches.reduce(0) { $0 + $1.byteCount }, .consumedBytes, of: caller, clientID: clientID)
-        var response = ShareFetchResponse(outcome, LeaderHints(self))
-        response.throttleTimeMs = Int32(clamping: wait)
+        let response = ShareFetchResponse(outcome, LeaderHints(self))
         // The batches are copied, so the connection counts the response in their place.
         note(answer.id, found: [], waited: outcome.waited * 1_000_000)
         answer.send(response, .shareFetch, version, filling: batches)
         let isRefused = [.shareSessionLimitReached, .groupAuthorizationFailed].contains(
             response.errorCode)
-        pause(milliseconds: isRefused ? Self.refusalPause : wait)
+        if isRefused { pause(milliseconds: Self.refusalPause) }
     }
 
     private func noteFaults(of outcome: ShareResponse, in key: ApiKey, _ id: UInt64) {

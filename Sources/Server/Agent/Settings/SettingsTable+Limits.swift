@@ -186,7 +186,10 @@ extension SettingsTable {
         .duration(
             "limits.connection.idle", \.limits.connectionIdle,
             in: .seconds(1)...(.seconds(30 * 86_400)),
-            about: "Idle timeout for connections without an active call."),
+            about: """
+                Idle timeout for connections without an active call. A share consumer also gets the \
+                duration of its locks.
+                """),
         .duration(
             "limits.connection.age", \.limits.connectionAge,
             in: .seconds(1)...(.seconds(30 * 86_400)),
