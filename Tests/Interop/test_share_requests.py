@@ -275,7 +275,6 @@ def test_a_quota_delays_records_and_no_acknowledgement(make_server):
     server = make_server({})
     server.command("quota", "set", "--client-id", "*", "--read", "1KB")
     with Queue([server]) as queue:
-        queue.configure({LOCK: 20_000})
         queue.append(batch([bytes(100_000)]))
         worker = queue.worker()
         response = worker.fetch(wait=SECONDS)
