@@ -317,3 +317,15 @@ class Worker:
         found = self.take()
         assert found == {offset: 1}, found
         self.acknowledge((offset, offset, ACCEPT))
+
+
+def first_deliveries(*bounds):
+    return dict.fromkeys(range(*bounds), 1)
+
+
+def holding(queue, count, **options):
+    """A member that has acquired the first records of a new topic."""
+    queue.produce(count)
+    worker = queue.worker(**options)
+    assert worker.take() == first_deliveries(count)
+    return worker
