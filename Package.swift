@@ -171,6 +171,7 @@ let package = Package(
         // Files, and the log in them.
         .target(name: "CSystemCalls", path: "Sources/Storage/CSystemCalls"),
         module("Storage/Disk", settings: pure),
+        module("Storage/Buckets", settings: pure),
         module("Storage/PosixDisk", ["Disk", "CSystemCalls"]),
         module("Storage/SimulatedDisk", ["Disk", "Bytes"]),
         module(
