@@ -173,6 +173,12 @@ let package = Package(
         module("Storage/Disk", settings: pure),
         module("Storage/Buckets", settings: pure),
         module("Storage/PosixDisk", ["Disk", "CSystemCalls"]),
+        module(
+            "Storage/ObjectStore",
+            [
+                "Buckets", "Encryption", "Bytes", httpClient, nioCore,
+                nioPosix, nioHTTP1, tls, crypto, logging,
+            ]),
         module("Storage/SimulatedDisk", ["Disk", "Bytes"]),
         module(
             "Storage/CommitLog", ["Disk", "Compression", "Records", "Sharing", "Bytes"],
@@ -303,7 +309,7 @@ let package = Package(
             [
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
-                "Issuers", "Tokens", "Peers", "HostCore",
+                "Issuers", "Tokens", "Peers", "HostCore", "ObjectStore", "Buckets",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -441,6 +447,7 @@ let package = Package(
         tests(
             "Storage/CommitLogTests", ["TestSupport", "SimulatedDisk", "PosixDisk"],
             exclude: ["Golden/Files"]),
+        tests("Storage/ObjectStoreTests", ["Threading"]),
         tests("Consensus/RaftCoreTests"),
         tests("Consensus/RaftScenariosTests", ["RaftCore", "Positions"], exclude: ["Scenarios"]),
         tests(

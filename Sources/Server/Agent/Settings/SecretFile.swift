@@ -17,6 +17,8 @@ struct SecretFile {
     var key: String
     /// How to make such a file.
     var hint: String
+    /// Whether everybody may read the file, as with the tokens that Kubernetes mounts.
+    var mayBePublic = false
 
     /// Reads the file; blocks.
     ///
@@ -30,7 +32,7 @@ struct SecretFile {
         guard let mode = FilePermissions.ofRegularFile(descriptor) else {
             throw refusal("is not a regular file")
         }
-        guard mode & 0o007 == 0 else {
+        guard mayBePublic || mode & 0o007 == 0 else {
             throw Fault(
                 .invalidValue, "\(key): \(path) is world-readable",
                 hint: SecretMode.remedy(for: path))

@@ -239,13 +239,7 @@ extension SettingDefinition {
     ) -> Self {
         Self(
             key, path, range: "true or false", about: about, render: { "\($0)" },
-            parse: { text in
-                switch text.lowercased() {
-                case "true", "yes", "on", "1": true
-                case "false", "no", "off", "0": false
-                default: nil
-                }
-            })
+            parse: SettingText.flag)
     }
 
     /// A key that takes one of a few words.

@@ -21,6 +21,15 @@ public enum SettingText {
     public static func text(milliseconds: Int64) -> String {
         Quantity.text(milliseconds: milliseconds)
     }
+
+    /// Parses `true` or `false`, in any of their usual spellings.
+    static func flag(_ text: String) -> Bool? {
+        switch text.lowercased() {
+        case "true", "yes", "on", "1": true
+        case "false", "no", "off", "0": false
+        default: nil
+        }
+    }
 }
 
 extension Duration {

@@ -16,6 +16,8 @@ extension Settings {
         var values = definitions.filter(\.isShared).map { definition in
             TopicOverride(name: definition.key, value: sharedValue(of: definition))
         }
+        // Servers of earlier releases report none of these.
+        if remote == nil { values.removeAll { $0.name.hasPrefix("remote.") } }
         values.append(TopicOverride(name: "auth.issuers", value: issuers.joined(separator: ", ")))
         values.append(
             TopicOverride(

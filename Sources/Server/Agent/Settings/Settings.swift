@@ -70,6 +70,8 @@ public struct Settings: Sendable, Equatable {
     public var areMetricsPublic = false
     /// Which requests are traced, and where their spans are sent.
     public var telemetry = TelemetrySettings()
+    /// The values of `remote.*`, which count only with a bucket.
+    var remoteValues = RemoteSettings()
     /// How long a stop may take.
     public var shutdownGrace = Duration.seconds(10)
     /// How long a server that is asked to stop keeps serving while a majority needs it; 0 for no wait.

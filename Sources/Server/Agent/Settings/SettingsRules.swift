@@ -300,7 +300,9 @@ enum SettingsRules {
 
     /// A fault for each rule that does not hold.
     static func broken(in loaded: LoadedSettings) -> [Fault] {
-        let all = rules + namedKafka(in: loaded) + issuers(in: loaded.settings)
+        let all =
+            rules + namedKafka(in: loaded) + issuers(in: loaded.settings)
+            + remote(in: loaded.settings)
         return all.filter { !$0.holds(loaded.settings) }.map { rule in
             let values = rule.keys.compactMap { key in
                 loaded.entries.first { $0.key == key }

@@ -24,6 +24,7 @@ enum SettingsTable {
         Section(title: "Topics", definitions: topics),
         Section(title: "Disk", definitions: disk),
         Section(title: "Compaction", definitions: compaction),
+        Section(title: "Object storage", definitions: remote),
         Section(title: "Memory", definitions: memory),
         Section(title: "Limits", definitions: limits),
         Section(title: "Logs", definitions: logs),

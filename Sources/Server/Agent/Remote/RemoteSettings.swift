@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ObjectStore
+
+/// The bucket for old records and restore points, and how it is used.
+package struct RemoteSettings: Sendable, Equatable {
+    package var bucket = BucketSettings()
+    /// The bytes of memory for blocks and manifests; `nil` for a part of `memory.limit`.
+    package var cache: Int?
+    /// The time between restore points.
+    package var pointInterval = Duration.seconds(300)
+    package var pointsKept = 288
+}
+
+extension Settings {
+    /// The settings of object storage; `nil` without a bucket.
+    package var remote: RemoteSettings? { remoteValues.bucket.bucket.isEmpty ? nil : remoteValues }
+}

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AsyncHTTPClient
+internal import Buckets
+internal import Dispatch
+internal import Encryption
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOPosix
+internal import NIOSSL
+internal import Synchronization
+
+/// Makes HTTP requests for threads that block, without redirects; closing it ends all waits.
+final class Transport: Sendable {
+    struct Request {
+        var method: HTTPMethod
+        var url: String
+        var headers: [String: String] = [:]
+        var content: ObjectContent?
+        var expected: (status: UInt, sizeMax: Int) = (200, Exchange.smallBodyMax)
+        /// The longest time without progress.
+        var stallMax: Duration
+        /// The peer and its setting, for messages.
+        var peer: String
+        /// Called before bytes of the content are sent, with their number.
+        var willSend: (Int) throws(Failure) -> Void = { _ in }
+        /// The most bytes that are sent at once.
+        var sliceMax = Transport.sliceMax
+    }
+
+    static let sliceMax = 256 << 10
+    private static let connectionsMax = 64
+    /// Started on first use and never stopped, so that a late callback always finds its loop.
+    ///
+    /// With a second loop, AsyncHTTPClient 1.37 can release a closed connection, and then crashes.
+    private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
+
+    private let client: HTTPClient
+    /// The semaphores on which threads wait; `nil` once closed.
+    private let waiting = Mutex<[DispatchSemaphore]?>([])
+
+    /// - Parameter ca: The file with the CA certificates; empty for those of the system.
+    init(ca: String) throws(BucketError) {
+        var tls = TLSConfiguration.base()
+        if !ca.isEmpty {
+            // The library's error names neither the file nor the cause.
+            guard let roots = try? NIOSSLCertificate.fromPEMFile(ca), !roots.isEmpty else {
+                throw BucketError(
+                    .unavailable, "remote.ca: cannot read PEM certificates from \(ca)")
+            }
+            tls.trustRoots = .certificates(roots)
+        }
+        var configuration = HTTPClient.Configuration(
+            tlsConfiguration: tls, redirectConfiguration: .disallow)
+        configuration.httpVersion = .http1Only
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
+            Self.connectionsMax
+        // Stores close idle connections after 20 s or more.
+        configuration.connectionPool.idleTimeout = .seconds(15)
+        configuration.connectionPool.retryConnectionEstablishment = false
+        configuration.tracing.tracer = nil
+        client = HTTPClient(eventLoopGroup: Self.loop, configuration: configuration)
+    }
+
+    deinit { close() }
+
+    var isClosed: Bool { waiting.withLock { $0 == nil } }
+
+    func close() {
+        guard let semaphores = waiting.withLock({ $0.take() }) else { return }
+        for semaphore in semaphores { semaphore.signal() }
+        // Not awaited: it waits for pending connects.
+        client.shutdown { _ in }
+    }
+
+    /// Waits until the time has passed or the semaphore is signalled.
+    func pause(_ time: Duration, on semaphore: DispatchSemaphore = .init(value: 0)) throws(Failure)
+    {
+        guard waiting.withLock({ $0?.append(semaphore) }) != nil else { throw .stopped }
+        _ = semaphore.wait(timeout: .now() + max(0, time / .seconds(1)))
+        guard waiting.withLock({ $0?.removeAll { $0 === semaphore } }) != nil else {
+            throw .stopped
+        }
+    }
+
+    /// Sends a request, and waits for the whole response.
+    func send(_ request: Request) throws(Failure) -> Reply {
+        let exchange = Exchange(expecting: request.expected)
+        let bodyEnd = Self.loop.makePromise(of: Void.self)
+        // No effect after success. Otherwise the store must not take the body for complete.
+        defer { bodyEnd.fail(CancellationError()) }
+        let body = request.content.map { content in
+            HTTPClient.Body.stream(contentLength: Int64(content.size)) { writer in
+                exchange.update { $0.writer = writer }
+                return bodyEnd.futureResult
+            }
+        }
+        // The library's error says no more than this message.
+        guard
+            let head = try? HTTPClient.Request(
+                url: request.url, method: request.method,
+                headers: HTTPHeaders(request.headers.map { ($0, $1) }), body: body)
+        else { throw Failure(.unavailable, "the URL of \(request.peer) is invalid") }
+        let task = client.execute(request: head, delegate: exchange)
+        defer { task.cancel() }
+        task.futureResult.whenComplete { result in
+            exchange.update { state in
+                state.isFinished = true
+                if case .failure(let error) = result { state.error = error }
+            }
+        }
+        let isSent = try upload(request, exchange, end: bodyEnd)
+        try wait(exchange, request) { $0.isFinished }
+        let (response, error) = exchange.state.withLock { ($0.response.take(), $0.error) }
+        // A store that refuses an upload may close the connection after its response.
+        if let response, error == nil && isSent || response.isOversized || response.status >= 300 {
+            return response
+        }
+        throw Self.failure(error, request)
+    }
+
+    /// Sends the content; returns `false` if the exchange ended before all was sent.
+    private func upload(
+        _ request: Request, _ exchange: Exchange, end: EventLoopPromise<Void>
+    ) throws(Failure) -> Bool {
+        guard let content = request.content else { return true }
+        var remaining = content.size
+        // Held back until the content has ended without an error.
+        var last: [UInt8] = []
+        var isCutShort = false
+        var failure: Failure?
+        let wrongSize = BucketError(.content, "the content does not have \(content.size) bytes")
+        do throws(BucketError) {
+            try content.write { bytes throws(BucketError) in
+                guard bytes.count <= remaining else { throw wrongSize }
+                remaining -= bytes.count
+                guard remaining > 0 else {
+                    if !bytes.isEmpty { last = bytes }
+                    return
+                }
+                do throws(Failure) {
+                    isCutShort = try !write(bytes, request, exchange, end: nil)
+                } catch {
+                    failure = error
+                }
+                guard failure == nil, !isCutShort else {
+                    throw failure?.error ?? BucketError(.unavailable, "the upload was cut short")
+                }
+            }
+        } catch {
+            guard isCutShort else { throw failure ?? Failure(error) }
+            return false
+        }
+        guard remaining == 0 else { throw Failure(wrongSize) }
+        return try write(last, request, exchange, end: end)
+    }
+
+    /// - Parameter end: Fulfilled with the last write, so that no response comes between the two.
+    private func write(
+        _ bytes: [UInt8], _ request: Request, _ exchange: Exchange, end: EventLoopPromise<Void>?
+    ) throws(Failure) -> Bool {
+        for start in stride(from: 0, to: bytes.count, by: request.sliceMax) {
+            try wait(exchange, request) { $0.writer != nil || $0.isFinished }
+            guard let writer = exchange.state.withLock({ $0.isFinished ? nil : $0.writer.take() })
+            else { return false }
+            let slice = bytes[start...].prefix(request.sliceMax)
+            try request.willSend(slice.count)
+            exchange.state.withLock { $0.progress = .now }
+            let (buffer, isLast) = (ByteBuffer(bytes: slice), slice.endIndex == bytes.count)
+            Self.loop.execute {
+                // If the write fails, so does the task.
+                writer.write(.byteBuffer(buffer)).whenSuccess {
+                    exchange.update { $0.writer = writer }
+                }
+                if isLast { end?.succeed() }
+            }
+        }
+        return true
+    }
+
+    private func wait(
+        _ exchange: Exchange, _ request: Request, until isReady: (Exchange.State) -> Bool
+    ) throws(Failure) {
+        while true {
+            let (isDone, progress) = exchange.state.withLock { (isReady($0), $0.progress) }
+            guard !isClosed else { throw .stopped }
+            if isDone { return }
+            let left = request.stallMax - progress.duration(to: .now)
+            guard left > .zero else {
+                let seconds = request.stallMax.components.seconds
+                throw Failure(
+                    .unavailable, "\(request.peer) made no progress for \(seconds) s",
+                    isTemporary: true)
+            }
+            try pause(left, on: exchange.changed)
+        }
+    }
+
+    private static func failure(_ error: (any Error)?, _ request: Request) -> Failure {
+        let cause: String
+        if let tls = error?.serverTLSFailure {
+            cause = "\(tls); check remote.ca and the URL"
+        } else if let error = error as? NIOConnectionError {
+            cause = error.connectionErrors.first.map { "\($0.error)" } ?? "its name is not resolved"
+        } else {
+            cause = error.map { "\($0)" } ?? "it responded before the upload was complete"
+        }
+        return Failure(
+            .unavailable, "cannot reach \(request.peer): \(Refusal.excerpt(cause))",
+            isTemporary: true)
+    }
+}
