@@ -59,6 +59,13 @@ final class Transport: Sendable {
         configuration.connectionPool.idleTimeout = .seconds(15)
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.tracing.tracer = nil
+        // The library reads 64 KiB at a time, and each read passes through all its layers.
+        configuration.http1_1ConnectionDebugInitializer = { channel in
+            channel.setOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(
+                    minimum: 4 << 10, initial: 64 << 10, maximum: 512 << 10))
+        }
         client = HTTPClient(eventLoopGroup: Self.loop, configuration: configuration)
     }
 
