@@ -12,6 +12,9 @@ from chart import (BINARY, CHART, INSECURE, ISSUER, LOAD_BALANCER, NODE_PORT, RO
 ALERTS = (ROOT / "Deploy/prometheus/alerts.yaml").read_text()
 OPTIONS = {"networkPolicy.enabled": True, "monitoring.podMonitor": True,
            "monitoring.alerts": ALERTS, "monitoring.labels": {"team": "logs"}}
+BUCKET = {"remote.bucket": "logs", "remote.existingSecret": "keys"}
+ROLE = {"remote.bucket": "logs", "remote.credentials": "web-identity",
+        "serviceAccount.annotations": {"eks.amazonaws.com/role-arn": "arn:role"}}
 
 
 def variables(values):
@@ -63,6 +66,12 @@ def test_the_default_images_have_the_version_of_the_server():
     (TLS | NODE_PORT | {"external.nodePorts.firstPod": 30090}, "overlap"),
     (TLS | {"settings": {"log.level": "info", "log": {"level": "debug"}}}, "log.level twice"),
     (TLS | NODE_PORT | {"settings.tls.grpc.client_auth": "optional"}, "sets it to required"),
+    (TLS | {"remote.region": "eu-west-1"}, "no effect without remote.bucket"),
+    (TLS | {"remote.bucket": "logs"}, "needs remote.existingSecret"),
+    (TLS | BUCKET | ROLE, "remote.existingSecret has no effect"),
+    (TLS | BUCKET | {"remote.endpoint": "http://store"}, "must use https"),
+    (TLS | ROLE | {"serviceAccount.annotations": None}, "needs serviceAccount"),
+    (TLS | ROLE | {"serviceAccount.existingName": "own"}, "only one of"),
     (ISSUER | NODE_PORT, "tls.ipAddresses")])
 def test_wrong_values_are_refused(values, reason):
     with pytest.raises(Refused, match=reason):
@@ -116,6 +125,28 @@ def test_a_token_is_mounted_only_for_service_accounts():
     outside = variables(enabled | LOAD_BALANCER | {"external.authentication": "token"})
     assert outside.items() >= {"AUTH_REQUIRED": "true", "TLS_GRPC_CLIENT_AUTH": "optional",
                                "LISTEN_KAFKA_NAMED_EXTERNAL_SASL_MECHANISMS": "OAUTHBEARER"}.items()
+
+
+def test_the_keys_of_a_bucket_are_mounted_from_a_secret():
+    values = INSECURE | BUCKET | {"remote.endpoint": "http://store:9000", "remote.key": "aws"}
+    spec = pod_template(values)["spec"]
+    assert spec["volumes"] == [{"name": "remote", "projected": {"defaultMode": 0o440, "sources": [
+        {"secret": {"name": "keys", "items": [{"key": "aws", "path": "credentials"}]}}]}}]
+    folder = spec["containers"][0]["volumeMounts"][-1]["mountPath"]
+    assert {key: value for key, value in variables(values).items() if "REMOTE" in key} == {
+        "REMOTE_BUCKET": "logs", "REMOTE_ENDPOINT": "http://store:9000",
+        "REMOTE_CREDENTIALS": "file", "REMOTE_CREDENTIALS_FILE": f"{folder}/credentials"}
+    assert "serviceAccountName" not in spec
+
+
+def test_a_web_identity_comes_from_a_service_account():
+    account = render(TLS | ROLE)["ServiceAccount", "cordwood"]
+    assert account["metadata"]["annotations"] == ROLE["serviceAccount.annotations"]
+    assert pod_template(TLS | ROLE)["spec"]["serviceAccountName"] == "cordwood"
+    assert variables(TLS | ROLE)["REMOTE_CREDENTIALS"] == "web-identity"
+    existing = TLS | ROLE | {"serviceAccount.annotations": {}, "serviceAccount.existingName": "own"}
+    assert ("ServiceAccount", "cordwood") not in render(existing)
+    assert pod_template(existing)["spec"]["serviceAccountName"] == "own"
 
 
 def test_passwords_inside_do_not_open_the_outside_ports_to_them():

@@ -49,6 +49,27 @@ serviceAccountTokens:
   # The audience of the tokens that clients project.
   audience: cordwood
 
+# An S3 bucket for old records and restore points. Further remote.* keys go into `settings`.
+remote:
+  bucket: ""
+  # The default is Amazon S3.
+  endpoint: ""
+  # The default is us-east-1.
+  region: ""
+  # file, web-identity, container or instance.
+  credentials: file
+  # For file: a Secret whose `key` is an AWS credentials file, or has the lines
+  # AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...
+  existingSecret: ""
+  key: credentials
+
+# The pods' service account, for web-identity and container. Set at most one of the two values.
+serviceAccount:
+  # Creates an account with these annotations, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+  # Uses an account that exists.
+  existingName: ""
+
 # Server settings, such as `log.level: debug`; see docs/reference/settings.md.
 # Values may contain $(POD_NAME), $(POD_INDEX), $(POD_IP) and $(HOST_IP).
 settings: {}

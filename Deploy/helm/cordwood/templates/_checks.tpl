@@ -11,6 +11,7 @@
 {{- end -}}
 {{- include "cordwood.checkSecurity" .Values -}}
 {{- include "cordwood.checkSize" . -}}
+{{- include "cordwood.checkRemote" .Values -}}
 {{- if .Values.external.enabled -}}
   {{- include "cordwood.checkExternal" .Values -}}
 {{- end -}}
@@ -31,6 +32,27 @@
 {{- end -}}
 {{- if and (or .tls.dnsNames .tls.ipAddresses) (not .tls.issuerRef.name) -}}
   {{- fail "tls.dnsNames and tls.ipAddresses need tls.issuerRef.name: the chart cannot add them to an existing certificate" -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "cordwood.checkRemote" -}}
+{{- $remote := .remote | default dict -}}
+{{- $account := .serviceAccount | default dict -}}
+{{- $source := $remote.credentials | default "file" -}}
+{{- if and $account.annotations $account.existingName -}}
+  {{- fail "set only one of serviceAccount.annotations and serviceAccount.existingName" -}}
+{{- else if not $remote.bucket -}}
+  {{- if or $remote.endpoint $remote.region $remote.existingSecret (ne $source "file") -}}
+    {{- fail "the values of remote have no effect without remote.bucket" -}}
+  {{- end -}}
+{{- else if and (eq $source "file") (not $remote.existingSecret) -}}
+  {{- fail "remote.bucket needs remote.existingSecret, or another source in remote.credentials" -}}
+{{- else if and (ne $source "file") $remote.existingSecret -}}
+  {{- fail (printf "remote.existingSecret has no effect with remote.credentials=%s" $source) -}}
+{{- else if and (eq $source "web-identity") (not (or $account.annotations $account.existingName)) -}}
+  {{- fail "remote.credentials=web-identity needs serviceAccount.annotations or serviceAccount.existingName" -}}
+{{- else if and (hasPrefix "http:" (toString $remote.endpoint)) (not .insecure) -}}
+  {{- fail "remote.endpoint must use https, except with insecure=true" -}}
 {{- end -}}
 {{- end -}}
 

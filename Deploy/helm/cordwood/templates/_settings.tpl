@@ -45,6 +45,16 @@ auth.required: true
 tls.grpc.client_auth: optional
 {{- end }}
 {{- end }}
+{{- if (.Values.remote).bucket }}
+{{- range $key, $value := pick .Values.remote "bucket" "endpoint" "region" "credentials" }}
+{{- if $value }}
+remote.{{ $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- if .Values.remote.existingSecret }}
+remote.credentials_file: /etc/cordwood/remote/credentials
+{{- end }}
+{{- end }}
 {{- if .Values.external.enabled }}
 {{- include "cordwood.externalSettings" .Values.external }}
 {{- end }}

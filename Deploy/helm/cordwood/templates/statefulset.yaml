@@ -32,6 +32,9 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      {{- if or (.Values.serviceAccount).annotations (.Values.serviceAccount).existingName }}
+      serviceAccountName: {{ .Values.serviceAccount.existingName | default (include "cordwood.name" .) | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ add .Values.shutdownWaitSeconds 60 }}
@@ -142,10 +145,13 @@ spec:
             {{- if (.Values.serviceAccountTokens).enabled }}
             - {name: kubernetes, mountPath: /etc/cordwood/kubernetes, readOnly: true}
             {{- end }}
+            {{- if (.Values.remote).existingSecret }}
+            - {name: remote, mountPath: /etc/cordwood/remote, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or .Values.gossip.existingSecret .Values.extraVolumes }}
+      {{- if or .Values.gossip.existingSecret (.Values.remote).existingSecret .Values.extraVolumes }}
       volumes:
         {{- if not .Values.insecure }}
         - name: tls
@@ -186,6 +192,16 @@ spec:
                   name: kube-root-ca.crt
                   items:
                     - {key: ca.crt, path: ca.crt}
+        {{- end }}
+        {{- if (.Values.remote).existingSecret }}
+        - name: remote
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret:
+                  name: {{ .Values.remote.existingSecret | quote }}
+                  items:
+                    - {key: {{ .Values.remote.key | default "credentials" | quote }}, path: credentials}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
