@@ -219,6 +219,10 @@ let package = Package(
         // Access rules, topics and consumer groups.
         module("Cluster/AccessCore", ["Faults", "Bytes"], settings: pure),
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"], settings: pure),
+        module(
+            "Cluster/ArchiveCore",
+            ["Buckets", "ClusterCore", "CommitLog", "Disk", "Records", "Sharing", "Bytes"],
+            settings: pure),
         module("Cluster/Participation", ["Records", "Bytes"], settings: pure),
         module("Cluster/GroupCore", ["Participation", "Records", "Bytes"], settings: pure),
         module(
@@ -229,12 +233,14 @@ let package = Package(
         module(
             "Cluster/HostCore",
             [
-                "Participation", "ClusterCore", "Replication", "RaftCore", "CommitLog", "Disk",
+                "ArchiveCore", "Buckets", "Participation", "ClusterCore", "Replication", "RaftCore",
+                "CommitLog", "Disk",
                 "Records", "Faults", "Bytes", deque,
             ], settings: pure),
         module(
             "Cluster/ControlCore",
             [
+                "ArchiveCore", "Buckets", "TransactionCore", "GroupCore", "Participation",
                 "HostCore", "ClusterCore", "AccessCore", "Replication", "RaftCore", "CommitLog",
                 "Disk", "Records", "Faults", "Bytes", deque,
             ], settings: pure),
@@ -248,7 +254,8 @@ let package = Package(
         module(
             "Cluster/ShareCore",
             [
-                "ControlCore", "GroupCore", "ClusterCore", "CommitLog", "Records", "Faults",
+                "ArchiveCore", "ControlCore", "GroupCore", "ClusterCore", "CommitLog", "Records",
+                "Faults",
                 "Bytes", deque,
             ],
             settings: pure),
@@ -260,7 +267,7 @@ let package = Package(
         module(
             "Server/PartitionRuntime",
             [
-                "Participation",
+                "ArchiveCore", "Buckets", "Participation",
                 "HostCore", "Threading", "Traces", "Meters", "ClusterCore", "Replication",
                 "RaftCore", "CommitLog", "Disk", "Records", "Repeats", "Faults", "Sharing", "Bytes",
                 deque,
@@ -286,7 +293,7 @@ let package = Package(
         module(
             "Server/BrokerRuntime",
             [
-                "TransactionCore", "Participation",
+                "ArchiveCore", "Buckets", "TransactionCore", "Participation",
                 "ShareCore", "Callers", "Members", "Coordination", "Registry", "Schemas", "Tokens",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
@@ -389,7 +396,8 @@ let package = Package(
             "Simulation/ServerSimulation",
             [
                 "TransactionCore", "Participation",
-                "SimulationCore", "ShareCore", "ControlCore", "Coordination", "HostCore",
+                "ArchiveCore", "Buckets", "SimulationCore", "ShareCore", "ControlCore",
+                "Coordination", "HostCore",
                 "GroupCore",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",
                 "Records", "Faults", "Bytes", deque,

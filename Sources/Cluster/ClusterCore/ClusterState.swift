@@ -32,6 +32,8 @@ public struct ClusterState: Sendable, Equatable {
     package internal(set) var groupConfigs = GroupConfigs()
     /// The schemas of records.
     package internal(set) var registry = RegistryState()
+    /// The restore points in the cluster's bucket.
+    package internal(set) var remote = RemoteState()
     /// The first producer id that is not reserved.
     public internal(set) var producerIDsEnd: Int64 = 0
     /// The answers to the latest requests, oldest first.
@@ -151,6 +153,10 @@ extension ClusterState {
             producerIDsEnd = max(producerIDsEnd, end)
         case .server(let change): return try decide(change)
         case .topic(let change): return try decide(change)
+        case .access where isImporting, .group where isImporting, .schema where isImporting:
+            // The import would undo the change.
+            throw Self.importing
+        case .remote(let change): try decide(change)
         case .access(let change): try decide(change)
         case .group(let change): try groupConfigs.apply(change)
         case .schema(let change): try registry.apply(change)

@@ -96,6 +96,8 @@ public struct TopicSettings: Sendable, Equatable {
     package var valueSchemas = SchemaValidation()
     /// `errors.deadletterqueue.group.enable`.
     package var takesDeadLetters = false
+    /// `remote.*` and `local.retention.*`.
+    package var remote = RemoteTopicSettings()
     /// `compression.type`.
     public var compression: Compression = .producer
 

@@ -5,6 +5,11 @@ extension ClusterEvent {
     public var movesServers: Bool {
         switch self {
         case .server(.giveUp), .server(.admit(_, _, silent: .some)): true
+        case .remote(let change):
+            switch change.action {
+            case .begin, .finish: true
+            default: false
+            }
         default: false
         }
     }
@@ -17,7 +22,7 @@ extension ClusterEvent {
             [id]
         case .topic(let change): change.topic.map { [$0] } ?? []
         case .state(let state): state.topics.map(\.id)
-        case .producerIDsReserved, .server, .access, .group, .schema: []
+        case .producerIDsReserved, .server, .access, .group, .schema, .remote: []
         }
     }
 }

@@ -40,6 +40,7 @@ public struct StoreUse: Sendable, Equatable {
         case .server(.admit(let admitted, _, _)): admitted == store
         case .server(.start(let server, _)): server == ClusterState.founder
         case .server(.raiseFeatureLevel): true
+        case .remote(let change): if case .begin = change.action { false } else { true }
         // The founder records those of its configuration.
         case .topic(.setDefaults): !hasDefaults
         // `auth.admins` enforces the rules of a new data directory.

@@ -17,6 +17,12 @@ public struct ClusterLosses: Sendable, Equatable {
         public var end: Int64
         /// Whether that replica is damaged, so that the partition cannot go on from it.
         public var isDamaged: Bool
+        /// Whether the newest restore point has more than any replica; the ``end`` is then the point's.
+        package private(set) var isFromBucket = false
+
+        package mutating func continueFromBucket(at end: Int64) {
+            (source, self.end, isFromBucket) = (nil, end, true)
+        }
 
         /// A partition with these values.
         public init(

@@ -33,6 +33,8 @@ public struct EffectiveSettings: Sendable, Equatable {
 
     mutating func set(policy: TopicSettings.CleanupPolicy) { values.cleanupPolicy = policy }
 
+    mutating func disableRemoteStorage() { values.remote.isEnabled = false }
+
     mutating func suspendRetention() {
         values.retentionMilliseconds = -1
         values.retentionBytes = -1

@@ -24,13 +24,14 @@ public struct TopicDefaults: Sendable, Equatable {
     /// The defaults that act on a server.
     ///
     /// These are the cluster's once it has recorded them. Until then a server follows its
-    /// configuration, but does not apply its retention or compaction while there are other servers: they
+    /// configuration, but does not apply its retention, compaction or tiering while there are other servers: they
     /// may be configured to keep more.
     public init(of cluster: ClusterState, configured: TopicDefaults) {
         guard !cluster.topicDefaults.isEmpty else {
             self = configured
             guard cluster.servers.count > 1 else { return }
             base.suspendRetention()
+            base.disableRemoteStorage()
             if settings.cleanupPolicy != .delete { base.set(policy: .neither) }
             return
         }
@@ -52,7 +53,10 @@ public struct TopicDefaults: Sendable, Equatable {
     public func settings(of topic: ClusterState.Topic) -> EffectiveSettings {
         var settings = base
         // Their records have no keys, or are removed by their owners.
-        if TopicName.isInternal(topic.name) { settings.set(policy: .delete) }
+        if TopicName.isInternal(topic.name) {
+            settings.set(policy: .delete)
+            settings.disableRemoteStorage()
+        }
         settings.apply(topic.overrides)
         return settings
     }
@@ -84,8 +88,19 @@ public struct TopicDefaults: Sendable, Equatable {
     ///
     /// Earlier releases would apply a default of `cleanup.policy` to the internal topics too.
     package static func featureLevel(of entries: [TopicOverride]) -> UInt16 {
-        entries.contains { $0.name == TopicSettingDefinition.policyName && $0.value != "delete" }
-            ? ClusterState.topicRulesLevel : 0
+        if entries.contains(TopicOverride(name: RemoteTopicSettings.enableName, value: "true")) {
+            return ClusterState.objectStorageLevel
+        }
+        if entries.contains(where: {
+            $0.name == TopicSettingDefinition.policyName && $0.value != "delete"
+        }) {
+            return ClusterState.topicRulesLevel
+        }
+        let hasLocalRetention = entries.contains {
+            $0.name.hasPrefix("local.retention.")
+                && $0.value != "\(RemoteTopicSettings.sameAsRetention)"
+        }
+        return hasLocalRetention ? ClusterState.settingsLevel : 0
     }
 
     /// The entries that a cluster is to record for a change; a reset restores the built-in value.

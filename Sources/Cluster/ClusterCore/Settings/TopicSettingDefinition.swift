@@ -35,8 +35,13 @@ public struct TopicSettingDefinition: Sendable {
     /// All settings, sorted by name.
     public static let all = TopicSettingTable.rows.sorted { $0.name < $1.name }
 
-    /// The name of the only setting whose default may need a feature level.
     package static let policyName = "cleanup.policy"
+
+    /// Whether the configuration of a server may have a default that needs a feature level.
+    package var hasLeveledDefault: Bool {
+        name == Self.policyName || name == RemoteTopicSettings.enableName
+            || name.hasPrefix("local.retention.")
+    }
 
     private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
     /// The largest value as text, in bytes; an event has up to 64 KiB for it.

@@ -9,7 +9,7 @@ enum TopicSettingTable {
     private typealias Row = TopicSettingDefinition
 
     static var rows: [TopicSettingDefinition] {
-        effective + cleanup + timestamps + guarantees + ignored + constants
+        effective + cleanup + tiers + timestamps + guarantees + ignored + constants
             + validation("key", \.keySchemas.isEnabled, \.keySchemas.strategy)
             + validation("value", \.valueSchemas.isEnabled, \.valueSchemas.strategy)
     }
@@ -107,6 +107,39 @@ enum TopicSettingTable {
             "Minimum age of a record before it can be compacted."),
     ]
 
+    private static let tiers: [Row] = [
+        Row(
+            "local.retention.bytes", .size(-2...Int64.max), .number(\.remote.localBytes),
+            kafka: .long, brokerName: "log.local.retention.bytes",
+            featureLevel: ClusterState.settingsLevel, earlier: .words(["-2"]),
+            """
+            Maximum size of a tiered partition on each disk before its oldest uploaded segments are \
+            evicted; -1 for no limit, -2 for retention.bytes.
+            """),
+        Row(
+            "local.retention.ms", .duration(-2...Int64.max), .number(\.remote.localMilliseconds),
+            kafka: .long, brokerName: "log.local.retention.ms",
+            featureLevel: ClusterState.settingsLevel, earlier: .words(["-2"]),
+            """
+            Age at which uploaded segments of a tiered topic are evicted from disk; -1 for no \
+            limit, -2 for retention.ms.
+            """),
+        flag(
+            "remote.log.copy.disable", \.remote.isCopyDisabled, level: ClusterState.settingsLevel,
+            "Whether uploads are stopped. The records in the bucket stay readable."),
+        flag(
+            "remote.log.delete.on.disable", \.remote.deletesOnDisable,
+            level: ClusterState.settingsLevel,
+            "Whether remote.storage.enable may be turned off, which deletes all uploaded records."),
+        flag(
+            RemoteTopicSettings.enableName, \.remote.isEnabled, role: .configurable,
+            level: ClusterState.objectStorageLevel,
+            """
+            Whether the topic's records are uploaded to remote.bucket, for restore points and, \
+            unless the topic is compacted, as a second tier.
+            """),
+    ]
+
     private static let timestamps: [Row] = [
         // Earlier releases store Kafka 4's default of an hour too.
         Row(
@@ -171,12 +204,6 @@ enum TopicSettingTable {
             indexes),
         stored("leader.replication.throttled.replicas", .replicas, "", .list, nil, throttle),
         stored(
-            "local.retention.bytes", .number(-2...Int64.max), "-2", .long,
-            "log.local.retention.bytes", local),
-        stored(
-            "local.retention.ms", .number(-2...Int64.max), "-2", .long, "log.local.retention.ms",
-            local),
-        stored(
             "message.downconversion.enable", boolean, "true", .boolean,
             "log.message.downconversion.enable", format, isInKafka: false),
         stored(
@@ -185,8 +212,6 @@ enum TopicSettingTable {
         stored(
             "preallocate", boolean, "false", .boolean, "log.preallocate",
             "The server decides when to allocate space."),
-        stored("remote.log.copy.disable", boolean, "false", .boolean, nil, local),
-        stored("remote.log.delete.on.disable", boolean, "false", .boolean, nil, local),
         stored(
             "segment.index.bytes", .size(4...intMax), "10485760", .int, "log.index.size.max.bytes",
             indexes),
@@ -200,7 +225,6 @@ enum TopicSettingTable {
         fixed(
             "message.timestamp.difference.max.ms", endless, .long,
             "log.message.timestamp.difference.max.ms", replaced, isInKafka: false),
-        fixed("remote.storage.enable", "false", .boolean, nil, tiers),
         fixed("unclean.leader.election.enable", "false", .boolean, nil, majority),
     ]
 
@@ -211,13 +235,11 @@ enum TopicSettingTable {
     private static let format = "Batches are stored and sent in the format of Kafka 0.11 and later."
     private static let indexes = "The server chooses the density and the size of its indexes."
     private static let level = "The server compresses batches at the default level."
-    private static let local = "All records are stored on local disk."
     private static let throttle =
         "The server's leader.replication.throttled.rate applies to all topics."
 
     private static let majority = "a majority of the replicas has every acknowledged record"
     private static let replaced = "message.timestamp.before.max.ms and .after.max.ms replace it"
-    private static let tiers = "all records are stored on local disk"
 
     /// The settings of Confluent's broker for the schemas of keys or of values.
     private static func validation(
@@ -243,6 +265,16 @@ enum TopicSettingTable {
                 TOPIC-, or any at all.
                 """),
         ]
+    }
+
+    /// A setting that is false by default, which is the only value of earlier releases.
+    private static func flag(
+        _ name: String, _ path: any WritableKeyPath<TopicSettings, Bool> & Sendable,
+        role: Row.Role = .compatibility, level: UInt16, _ description: String
+    ) -> Row {
+        Row(
+            name, boolean, .init(path, text: { "\($0)" }, value: { Bool($0) }), role: role,
+            kafka: .boolean, featureLevel: level, earlier: .words(["false"]), description)
     }
 
     /// A setting of compaction, of which earlier releases accept only the default.

@@ -28,11 +28,12 @@ internal import Bytes
 ///       …  from kind 52 on: for each server with a start, in the order above, its list of named listeners
 ///       …  from kind 53 on: list of consumer groups: text id, settings
 ///       …  from kind 54 on: the schema registry, as in RegistryState
+///       …  from kind 55 on: the bucket, as in RemoteState
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...schemasKind
+    static let kinds = plainKind...remoteKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
@@ -46,9 +47,12 @@ extension ClusterState {
     private static let groupsKind: UInt8 = 53
     /// The kind with schemas, which releases before feature level 10 cannot read.
     private static let schemasKind: UInt8 = 54
+    /// The kind with a bucket, which releases before feature level 13 cannot read.
+    private static let remoteKind: UInt8 = 55
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        if remote != RemoteState() { return Self.remoteKind }
         if !registry.isPristine { return Self.schemasKind }
         if !groupConfigs.isEmpty { return Self.groupsKind }
         if servers.contains(where: { $0.start?.namedListeners.isEmpty == false }) {
@@ -100,6 +104,7 @@ extension ClusterState {
         }
         if kind >= Self.groupsKind { groupConfigs.append(to: &bytes) }
         if kind >= Self.schemasKind { registry.append(to: &bytes) }
+        if kind >= Self.remoteKind { remote.append(to: &bytes) }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
@@ -142,6 +147,7 @@ extension ClusterState {
         }
         if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
         if kind >= Self.schemasKind { registry = try RegistryState(&reader) }
+        if kind >= Self.remoteKind { remote = try RemoteState(&reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
     }
 

@@ -34,6 +34,11 @@ extension ClusterState {
         servers = left
         for number in lost { confirm(by: number) { _ in true } }
         lastServer = min(Self.serverNumberMax, lastServer + Self.serverGap)
+        skipIDs()
+    }
+
+    /// Skips the producer ids and schema ids that lost servers may have given.
+    mutating func skipIDs() {
         let (end, isOver) = producerIDsEnd.addingReportingOverflow(Self.producerIDGap)
         if !isOver { producerIDsEnd = end }
         if featureLevel >= Self.schemasLevel { registry.skipIDs() }

@@ -45,8 +45,11 @@ extension ClusterState {
     package static let groupRulesLevel: UInt16 = 11
     /// The feature level from which coordinators store share groups (KIP-932).
     package static let shareGroupsLevel: UInt16 = 12
+    /// The feature level from which logs have archives in object storage, and the state has restore points.
+    package static let objectStorageLevel: UInt16 = 13
+
     /// The highest feature level that this release knows.
-    public static let knownLevel = shareGroupsLevel
+    public static let knownLevel = objectStorageLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -226,6 +226,7 @@ extension ClusterState {
         _ number: UInt32, count: UInt32
     ) throws(Fault) -> ClusterOutcome {
         let place = try place(ofServer: number)
+        guard !isImporting else { throw Self.importing }
         guard count > 0 else {
             throw Fault(.invalidArgument, "a producer id block must not be empty")
         }

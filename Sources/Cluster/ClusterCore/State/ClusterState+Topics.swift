@@ -81,6 +81,7 @@ extension ClusterState {
         guard self.topic(name) == nil else {
             throw Fault(.topicExists, "topic \(name) already exists")
         }
+        guard !isImporting || TopicName.isInternal(name) else { throw Self.importing }
         guard !topics.contains(where: { $0.id == id }), !deletions.contains(where: { $0.id == id })
         else { throw Fault(.invalidArgument, "topic id \(id.text) is already in use") }
         try Topic.check(partitionCount: partitions.count)

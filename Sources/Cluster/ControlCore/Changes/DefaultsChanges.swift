@@ -40,6 +40,7 @@ package final class DefaultsChanges {
         try gate.check(changes)
         let call = DefaultsCall(set: changes, reset: Set(reset).sorted())
         try TopicChecks(context).checkLimits(of: changes)
+        try TopicChecks(context).checkBucket(for: changes)
         // Validates names and values, which also bounds their size.
         _ = try entries(after: call)
         guard !changes.isEmpty || !reset.isEmpty else { return completion(.success(())) }
@@ -87,9 +88,11 @@ package final class DefaultsChanges {
     }
 
     private func checkLevel(of entries: [TopicOverride]) throws(Fault) {
-        try gate.require(
-            TopicDefaults.featureLevel(of: entries), for: "a default of cleanup.policy",
-            else: .invalidSetting)
+        for entry in entries {
+            try gate.require(
+                TopicDefaults.featureLevel(of: [entry]), for: "a default of \(entry.name)",
+                else: .invalidSetting)
+        }
     }
 
     private func entries(after call: DefaultsCall) throws(Fault) -> [TopicOverride] {

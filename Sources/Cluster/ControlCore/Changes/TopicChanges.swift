@@ -47,6 +47,7 @@ package final class TopicChanges {
         try checks.checkLimits(of: overrides)
         try TopicChecks.checkLags(in: overrides)
         try gate.check(overrides)
+        try checks.checkBucket(for: overrides)
         propose(validateOnly: validateOnly, then: completion) { [self] state throws(Fault) in
             try state.checkIsNew(name)
             let id = TopicID(high: context.random.next(), low: context.random.next())
@@ -157,6 +158,7 @@ package final class TopicChanges {
         let changes = TopicSettingDefinition.normalized(changes)
         try checks.checkLimits(of: changes)
         try gate.check(changes)
+        try checks.checkBucket(for: changes)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             let named = changes.map(\.name) + reset
             // A reassignment throttles whichever topics it moves.
@@ -168,7 +170,9 @@ package final class TopicChanges {
             let others = (TopicSettings.names + (TopicSettings.facts + topic.overrides).map(\.name))
                 .filter { replacesAll && !Self.keptSettings.contains($0) }
             let reset = Set(reset + others).sorted()
+            let before = context.topicDefaults.settings(of: topic).values
             topic.overrides = try topic.overrides.changed(set: changes, reset: reset)
+            try context.topicDefaults.settings(of: topic).values.checkRemoteChange(from: before)
             try checks.checkReplicas(of: topic, changes)
             if changes.contains(where: { $0.name.hasSuffix(".compaction.lag.ms") }) {
                 try TopicChecks.checkLags(in: topic.overrides)

@@ -79,6 +79,15 @@ struct TopicChecks {
         }
     }
 
+    /// Throws if settings enable object storage at a server without a bucket.
+    func checkBucket(for overrides: [TopicOverride]) throws(Fault) {
+        let enabling = TopicOverride(name: RemoteTopicSettings.enableName, value: "true")
+        guard context.settings.remote == nil, overrides.contains(enabling) else { return }
+        throw Fault(
+            .invalidSetting, "\(enabling.name) cannot be true: this server has no bucket",
+            hint: Fault.noBucket.hint)
+    }
+
     /// Throws if a topic's settings do not fit its replicas, or these the number of servers.
     ///
     /// - Parameter changes: The settings that are being set.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 package import ClusterCore
 package import Faults
 internal import HostCore
@@ -11,7 +12,8 @@ internal import Replication
 ///
 ///     1. every remaining server gives the lost ones up: no message passes any more
 ///     2. the server with the newest metadata log restores the controller, which removes the lost ones
-///     3. of each partition that cannot elect a leader, the newest replica is made the only voter
+///     3. of each partition that cannot elect a leader, the newest replica is made the only voter, or
+///        one that is built from the bucket
 ///
 /// No group is restored while a remaining server has files of it that cannot be compared.
 ///
@@ -24,6 +26,8 @@ package final class MajorityRecovery {
     private struct Survey {
         var remains: Remains
         var findings: [UnopenedSearch.Finding]
+        /// The newest restore point, if there is one.
+        var point: RestoreSource?
 
         /// The findings that count before all servers have the same metadata.
         ///
@@ -47,6 +51,7 @@ package final class MajorityRecovery {
     private let metadata: MetadataLog
     private let peers: PeerDirectory
     private let unopened: UnopenedSearch
+    private let bucket: BucketRecovery
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
@@ -57,6 +62,7 @@ package final class MajorityRecovery {
         self.metadata = metadata
         self.peers = peers
         unopened = UnopenedSearch(context)
+        bucket = BucketRecovery(context: context, proposals: proposals)
     }
 
     /// Says what is lost without servers, and without all others that are down; changes nothing.
@@ -144,7 +150,9 @@ package final class MajorityRecovery {
                     .storageFailed,
                     "\(missing) new replicas cannot be opened; check the server logs")
             }
-            restore(groups, found.remains, then: restored)
+            bucket.restore(
+                groups, from: found.point, found.remains,
+                then: step(of: completion) { [self] in restore($0, found.remains, then: restored) })
         }
         do throws(Fault) {
             try survey(without: lost, isFinal: true, then: surveyed)
@@ -176,9 +184,12 @@ package final class MajorityRecovery {
     ) throws(Fault) {
         let listed = step(of: completion) { [self] (found: Remains) in
             let groups = [GroupID.metadata] + partitions(without: lost, found)
-            unopened.search(groups, on: remaining(without: lost), besides: found) { result in
-                completion(result.map { Survey(remains: found, findings: $0) })
+            let searched = step(of: completion) { [bucket] (findings: [UnopenedSearch.Finding]) in
+                bucket.newestPoint { result in
+                    completion(result.map { Survey(remains: found, findings: findings, point: $0) })
+                }
             }
+            unopened.search(groups, on: remaining(without: lost), besides: found, then: searched)
         }
         guard isFinal else { return try remains(without: lost, isFinal: false, then: listed) }
         try stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: listed)
@@ -399,6 +410,11 @@ package final class MajorityRecovery {
                         remaining: left.map(\.survivor.id.server).sorted(), source: source,
                         end: left.first { $0.survivor.id.server == source }?.end.rawValue ?? 0,
                         isDamaged: isDamaged))
+                guard !isDamaged,
+                    let row = bucket.row(of: group, in: survey.point, besides: left.map(\.survivor))
+                else { continue }
+                losses.partitions[losses.partitions.count - 1].continueFromBucket(
+                    at: row.end.rawValue)
             }
         }
         return losses

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Buckets
 internal import Bytes
 internal import ClusterCore
-internal import Faults
+package import Faults
 internal import HostCore
 internal import Records
 internal import Replication
@@ -35,6 +36,7 @@ final class ControlContext {
     private var calls: [CorrelationID: Completion<[UInt8]>] = [:]
     private var requests: [CorrelationID: Completion<HostResponse>] = [:]
     private var commits: [CorrelationID: Completion<Offset>] = [:]
+    private var tasks: [CorrelationID: Completion<any Sendable>] = [:]
 
     init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
         self.settings = settings
@@ -53,6 +55,9 @@ final class ControlContext {
     var topicDefaults: TopicDefaults {
         TopicDefaults(of: state, configured: settings.topicDefaults)
     }
+
+    /// The id of the cluster, or the id that a standalone server's cluster would get.
+    var clusterID: StoreID { state.clusterID ?? settings.identity.store }
 
     var metadataTerm: Term { view.leader(of: .metadata)?.term ?? termAtStart }
 
@@ -111,7 +116,7 @@ final class ControlContext {
     }
 
     /// Drops all callbacks.
-    func abandon() { (waits, calls, requests, commits) = ([], [:], [:], [:]) }
+    func abandon() { (waits, calls, requests, commits, tasks) = ([], [:], [:], [:], [:]) }
 
     // MARK: Tickets
 
@@ -179,12 +184,43 @@ final class ControlContext {
         outputs.append(.metadata(command(ticket)))
     }
 
+    /// Has work done on the bucket and the disk, by another thread.
+    func run<Value: Sendable>(
+        _ work: @escaping @Sendable (any Bucket) throws(Fault) -> Value,
+        then completion: @escaping Completion<Value>
+    ) {
+        guard settings.remote != nil else { return completion(.failure(.noBucket)) }
+        let ticket = newTicket()
+        tasks[ticket] = { result in
+            completion(
+                result.map {
+                    guard let value = $0 as? Value else {
+                        preconditionFailure("another task's result")
+                    }
+                    return value
+                })
+        }
+        let task: BucketTask = { bucket in Result { () throws(Fault) in try work(bucket) } }
+        outputs.append(.bucket(task, ticket))
+    }
+
+    /// Has calls of the bucket made by another thread.
+    func inBucket<Value: Sendable>(
+        _ work: @escaping @Sendable (any Bucket) throws(BucketError) -> Value,
+        then completion: @escaping Completion<Value>
+    ) {
+        run(
+            { bucket throws(Fault) in try onBucket { () throws(BucketError) in try work(bucket) } },
+            then: completion)
+    }
+
     /// Runs the callback of a ticket.
     func complete(_ input: ControlInput) {
         switch input {
         case .called(let ticket, let result): calls.removeValue(forKey: ticket)?(result)
         case .responded(let ticket, let result): requests.removeValue(forKey: ticket)?(result)
         case .committed(let ticket, let result): commits.removeValue(forKey: ticket)?(result)
+        case .stored(let ticket, let result): tasks.removeValue(forKey: ticket)?(result)
         case .observed: preconditionFailure("an observation has no ticket")
         }
     }
@@ -221,4 +257,14 @@ func forEach<Element>(
         step(of: completion) { _ in
             forEach(elements.dropFirst(), then: completion, run: operation)
         })
+}
+
+/// Runs calls of a bucket, and throws the fault for their error.
+func onBucket<Value>(_ body: () throws(BucketError) -> Value) throws(Fault) -> Value {
+    try Result(catching: body).mapError { Fault($0) }.get()
+}
+
+extension Fault {
+    package static let noBucket = Fault(
+        .invalidSetting, "this server has no bucket", hint: "Set remote.bucket on all servers.")
 }

@@ -35,6 +35,7 @@ package final class ControlNode {
     package let recovery: MajorityRecovery
     package let producerIDs: ProducerIDs
     package let proposals: Proposals
+    package let remote: RemoteChanges
 
     private let context: ControlContext
     private let metadata: MetadataLog
@@ -46,6 +47,9 @@ package final class ControlNode {
     private let rebuilds: RebuildGate
     private let announcer: Announcer
     private let relay: LeaderRelay
+    private let bucket: BucketWatch
+    private let rounds: PointRounds
+    private let restorer: Restorer
     private var handlers = PeerHandlers()
 
     /// Fails each request that has no reply yet.
@@ -85,6 +89,10 @@ package final class ControlNode {
         leaders = LeaderChanges(context, stopping)
         controller = Controller(context, proposals, metadata, peers, defaults)
         entry = ClusterEntry(context, proposals, gate)
+        bucket = BucketWatch(context, proposals, metadata, gate)
+        rounds = PointRounds(context, proposals, metadata, bucket)
+        restorer = Restorer(context, proposals, metadata, bucket)
+        remote = RemoteChanges(context, proposals, bucket)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)
         retention = RetentionGate(context, proposals)
@@ -100,6 +108,7 @@ package final class ControlNode {
         recovery.register(in: &handlers)
         rebuilds.register(in: &handlers)
         relay.register(in: &handlers)
+        rounds.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
 
         if let failure = metadata.apply(snapshot).failure { throw failure }
@@ -154,6 +163,8 @@ package final class ControlNode {
         if peers.follow(events) { nextUpkeep = now.milliseconds }
         reconciler.follow(events)
         throttles.follow()
+        bucket.follow()
+        restorer.keepUp()
     }
 
     package func receive(_ input: ControlInput) {
@@ -264,5 +275,8 @@ package final class ControlNode {
         relay.keepUp()
         controller.keepUp()
         entry.keepUp()
+        bucket.keepUp()
+        rounds.keepUp()
+        restorer.keepUp()
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import Buckets
 package import ClusterCore
 package import Faults
 package import HostCore
@@ -19,6 +20,8 @@ package enum ControlOutput {
     case metadata(MetadataCommand)
     /// Call a server, which may be this one, then pass ``ControlInput/called(_:_:)``.
     case call(UInt32, PeerCallKind, [UInt8], timeout: Duration, CorrelationID)
+    /// Run a task on a thread that may wait for the bucket, then pass ``ControlInput/stored(_:_:)``.
+    case bucket(BucketTask, CorrelationID)
     /// Send a one-way message.
     case tell([UInt32], PeerNote)
     /// Connect to these servers and refuse the lost ones; other numbers up to `lastServer` were removed.
@@ -54,7 +57,11 @@ package enum ControlInput: Sendable {
     case called(CorrelationID, Result<[UInt8], Fault>)
     case responded(CorrelationID, Result<HostResponse, Fault>)
     case committed(CorrelationID, Result<Offset, Fault>)
+    case stored(CorrelationID, Result<any Sendable, Fault>)
 }
+
+/// Work on the bucket, which shares no state with the node; it blocks.
+package typealias BucketTask = @Sendable (any Bucket) -> Result<any Sendable, Fault>
 
 /// Pairs an output with the input that answers it.
 package struct CorrelationID: Hashable, Sendable {

@@ -25,10 +25,26 @@ package struct ControlSettings: Sendable {
     package var enforcesAccessIfNew = false
     /// Whether the group log keeps its members until ``ControlNode/releaseGroupLog()``.
     package var holdsGroupLog = false
+    /// The settings of restore points; `nil` for a server without a bucket.
+    package var remote: PointSettings?
 
     package init(name: String, identity: NodeIdentity, layout: StoreLayout) {
         self.name = name
         self.identity = identity
         self.layout = layout
     }
+}
+
+/// The settings of restore points.
+package struct PointSettings: Sendable, Equatable {
+    /// `remote.point.interval`, in milliseconds.
+    package var interval: Int64 = 300_000
+    /// `remote.points`.
+    package var count = 288
+    /// The number of points from one sweep to the next.
+    package var sweepCount: UInt64 = 12
+    /// The least milliseconds for which a round waits for uploads.
+    package var patienceMin: Int64 = 10_000
+
+    package init() {}
 }

@@ -32,6 +32,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case shareState = 25
     case resumeShare = 26
     case deadLetters = 27
+    case archive = 28
 }
 
 /// The request or the response of a call between servers.

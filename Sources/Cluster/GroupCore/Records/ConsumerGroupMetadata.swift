@@ -21,7 +21,7 @@ public struct ConsumerGroupMetadata: Sendable, Equatable {
     var assignor: Assignor
     /// The topics of the target assignment, and of partitions that members held at its time.
     var topics: [GroupTopic]
-    var isShare = false
+    package internal(set) var isShare = false
 
     /// The bytes after the version.
     var encoded: [UInt8] {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ArchiveCore
 package import ClusterCore
 package import Faults
 package import RaftCore
@@ -50,11 +51,14 @@ package enum HostCommand: Sendable {
     case rebuild([GroupID])
     /// Check the files of a replica that could not be read.
     case check(GroupID)
+    case permitArchiving(ArchivePermit)
 
     /// Whether the command may pass earlier ones that wait for the disk.
     package var isUrgent: Bool {
         switch self {
-        case .peerFound, .peerLost, .peerClock, .stop, .stopStalled, .rebuild, .check: true
+        case .peerFound, .peerLost, .peerClock, .stop, .stopStalled, .rebuild, .check,
+            .permitArchiving:
+            true
         case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,
             .setCopyRate:
             false
@@ -78,6 +82,8 @@ package enum HostRequest: Sendable {
     case handOver
     /// Tell which unsound replicas on a server may stop, of groups that are led here.
     case permitStops([GroupID], on: UInt32)
+    /// Upload the committed entries of groups that are led here; repeated until their rows are returned.
+    case archive([GroupID], round: UInt64)
 }
 
 /// The response to a ``HostRequest``; those of several hosts add up.
@@ -91,6 +97,10 @@ package struct HostResponse: Sendable {
     /// The groups whose transfer has begun.
     package var transfers: [GroupID] = []
     package var permits: [StopPermit] = []
+    package var archived: [PointRow] = []
+    /// The server's troubles with the bucket, and the bytes that wait for it; with the leaderships.
+    package var archiveFailures: [String] = []
+    package var uploadBacklog: UInt64 = 0
     /// An offset of the metadata log up to which a start after a crash applies all events.
     package var durableEventsEnd = Offset.zero
 
@@ -103,6 +113,9 @@ package struct HostResponse: Sendable {
         cleanings += other.cleanings
         transfers += other.transfers
         permits += other.permits
+        archived += other.archived
+        archiveFailures += other.archiveFailures.filter { !archiveFailures.contains($0) }
+        uploadBacklog += other.uploadBacklog
         durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)
     }
 }

@@ -19,6 +19,8 @@ package final class ReplicaHost {
     package let repairs: ReplicaRepairs
     /// The compaction of the replicas' logs; the owner runs its steps.
     package let cleaner: ReplicaCleaner
+    /// The uploads and evictions of the replicas' logs; the owner runs its steps.
+    package let archiver: ReplicaArchiver
     /// The rounds in which coordinators are asked about old transactions.
     package var inquiries = InquirySchedule()
     private let reconciler: GroupReconciler
@@ -48,6 +50,7 @@ package final class ReplicaHost {
         stopPermits = StopPermits(node)
         reconciler = GroupReconciler(node, permits: stopPermits, leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
+        archiver = ReplicaArchiver(node, repairs: repairs)
     }
 
     // MARK: Replicas
@@ -102,6 +105,7 @@ package final class ReplicaHost {
         names[group] = nil
         reconciler.remove(group)
         cleaner.remove(group)
+        archiver.remove(group)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
     }
@@ -111,6 +115,12 @@ package final class ReplicaHost {
         guard let replica = node.replica(of: group) else { return }
         reconciler.setSyncingAlone(SyncPolicy(settings.durability), of: group)
         try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
+    }
+
+    /// Heals a store in which damage was seen: by its eviction, or else from other replicas.
+    package func suspect(_ group: GroupID, store path: String) {
+        // The other replicas may have evicted these entries.
+        if !archiver.evict(store: path, of: group) { repairs.suspect(group, store: path) }
     }
 
     // MARK: Commands
@@ -133,6 +143,7 @@ package final class ReplicaHost {
         case .stopStalled(let groups): repairs.stopStalled(groups)
         case .rebuild(let groups): repairs.rebuild(groups)
         case .check(let group): repairs.suspect(group, store: nil)
+        case .permitArchiving(let permit): archiver.permit = permit
         }
     }
 
@@ -146,6 +157,11 @@ package final class ReplicaHost {
                 .map { ServerReport.Leadership($0, stopPermits) }
             response.failures = repairs.failures
             response.cleanings = cleaner.facts
+            (response.archiveFailures, response.uploadBacklog) = (
+                archiver.troubles, archiver.backlog
+            )
+        case .archive(let groups, let round):
+            response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
         case .findDurableEvents:
             response.durableEventsEnd =
                 node.commons.journal.with { journal in
@@ -200,6 +216,7 @@ package final class ReplicaHost {
     package func tend() -> [Replica] {
         repairs.tend()
         stopPermits.tend()
+        archiver.tend()
         for group in repairs.condemned { reconciler.noteUnsound(group) }
         return reconciler.tend(into: &reports)
     }
@@ -267,6 +284,7 @@ package final class ReplicaHost {
     private func note(_ event: ReplicaEvent, of replica: Replica) {
         let group = replica.group
         repairs.note(event, of: replica)
+        archiver.goals.note(event, of: replica)
         switch event {
         case .roleChanged(let report):
             reports.append(.leader(group, server: report.leader?.server, term: report.term))

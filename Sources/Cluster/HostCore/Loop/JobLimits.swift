@@ -7,13 +7,14 @@ internal import Replication
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
-        case reopening, check, cleaning, segmentRemoval, folderRemoval
+        case reopening, check, cleaning, upload, segmentRemoval, folderRemoval
 
         var runningMax: Int {
             switch self {
             case .cleaning: 1
             case .check, .segmentRemoval, .folderRemoval: 2
             case .reopening: 4
+            case .upload: ReplicaArchiver.uploadsMax
             }
         }
     }
@@ -60,6 +61,7 @@ extension ShardJob {
         case .reopen: .reopening
         case .check: .check
         case .clean: .cleaning
+        case .upload: .upload
         case .removeSegments: .segmentRemoval
         case .removeAside, .removeFolder: .folderRemoval
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ArchiveCore
 package import CommitLog
 package import Disk
 package import Faults
@@ -12,6 +13,8 @@ package enum ShardJob: Sendable {
     case reopen(ReplicaSpec, HardStateRecord?, setsAside: Bool)
     case check(DamageCheck)
     case clean(CleaningStep)
+    /// Runs on threads of its own, since it may wait for the bucket.
+    case upload(UploadStep)
     case removeSegments(GroupID, SegmentRemoval)
     /// Delete the earlier files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)
@@ -21,6 +24,7 @@ package enum ShardJob: Sendable {
         case reopened(Result<Replica, Fault>)
         case checked(SegmentCheck.Result)
         case cleaned(LogError?)
+        case uploaded(Result<Upload, Upload.Failure>)
         /// After an error, the next start removes the remaining files.
         case removed(FileError?)
     }
@@ -39,7 +43,7 @@ package enum ShardJob: Sendable {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group
         case .clean(let step): step.group
         case .removeSegments(let group, _): group
-        case .check, .removeFolder: nil
+        case .check, .upload, .removeFolder: nil
         }
     }
 
@@ -59,6 +63,7 @@ package enum ShardJob: Sendable {
                     })
             case .check(let check): return .checked(check.segment.run())
             case .clean(let step): return .cleaned(step.run())
+            case .upload(let step): return .uploaded(step.run())
             case .removeSegments(_, let removal): try removal.run().get()
             case .removeAside(let spec): try spec.removeAside(in: directory)
             case .removeFolder(let folder): try directory.remove(folder)

@@ -82,7 +82,7 @@ package final class ShardLoop<Open: ShardReplica> {
     package func nextOutput() -> ShardOutput<Open>? { outputs.popFirst() }
 
     private var now: Int64 { node.now.milliseconds }
-    /// Whether compaction goes on; the next start removes the files of an unfinished pass.
+    /// Whether compaction and uploads go on; the next start removes the files of an unfinished pass.
     private var cleans: Bool { phase == .running && !isRetired }
 
     private func partition(of group: GroupID) -> Open.Handle? {
@@ -151,6 +151,8 @@ package final class ShardLoop<Open: ShardReplica> {
         case (.check(let check), .checked(let result)) where !isClosed:
             host.repairs.end(check, result)
         case (.clean(let step), .cleaned(let error)) where cleans: host.cleaner.end(step, error)
+        case (.upload(let step), .uploaded(let result)) where cleans:
+            host.archiver.end(step, result)
         default: break
         }
         runBacklog()
@@ -167,6 +169,13 @@ package final class ShardLoop<Open: ShardReplica> {
         guard cleans else { return }
         if let step = host.cleaner.nextStep() { add(.clean(step)) }
         for (group, event) in host.cleaner.takeEvents() { note(.cleaning(event), of: group) }
+        advanceUploads()
+    }
+
+    private func advanceUploads() {
+        guard cleans else { return }
+        for step in host.archiver.nextSteps() { add(.upload(step)) }
+        for (group, event) in host.archiver.takeEvents() { note(.archive(event), of: group) }
     }
 
     /// Ends the turn; the owner performs the loop's outputs, and then the node's that are returned.
@@ -196,6 +205,7 @@ package final class ShardLoop<Open: ShardReplica> {
         }
         performRepairs()
         guard hasReads else { return ended }
+        advanceUploads()
         // Callers may read as soon as their leader is confirmed.
         for place in ended.indices.reversed() {
             guard case .event(let replica, .readReady) = ended[place] else { continue }
@@ -217,6 +227,7 @@ package final class ShardLoop<Open: ShardReplica> {
         let kept = host.takeKept()
         if !kept.isEmpty { submit(.remove(kept)) }
         performRepairs()
+        advanceUploads()
         return active
     }
 

@@ -44,4 +44,5 @@ package enum ShardEvent {
     case settingsFailed(LogError)
     case repair(RepairEvent)
     case cleaning(CleaningEvent)
+    case archive(ArchiveEvent)
 }

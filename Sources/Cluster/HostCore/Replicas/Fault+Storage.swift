@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
+package import Buckets
 package import CommitLog
 package import Disk
 package import Faults
@@ -64,6 +66,15 @@ extension Fault {
                 "offset \(offset.rawValue) is out of range: \(name) holds offsets "
                     + "\(valid.lowerBound) to \(valid.upperBound)",
                 validOffsets: valid)
+        case .damaged(let damage) where damage.path == WholeLog.path:
+            self.init(
+                .dataLoss,
+                "\(name): offsets \(damage.offsets.lowerBound) to \(damage.offsets.upperBound - 1) "
+                    + "cannot be read: \(damage.reason)",
+                hint:
+                    "Put the object back, or delete the records before offset \(damage.offsets.upperBound).",
+                validOffsets: damage.offsets)
+        case .unusable(WholeLog.path, _): self.init(.storageFailed, "\(name): \(error)")
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",
@@ -90,6 +101,16 @@ extension Fault {
         case .closed:
             self.init(.shuttingDown, "\(name) is closed")
         }
+    }
+
+    /// The fault for a failed call of the bucket.
+    package init(_ error: BucketError) {
+        let hint = error.isLoss ? nil : "cordwood remote check tests the bucket."
+        guard error.reason != .stopped else {
+            self.init(.shuttingDown, error.description)
+            return
+        }
+        self.init(error.isLoss ? .dataLoss : .storageFailed, error.description, hint: hint)
     }
 
     /// The fault for a failed file operation in the data directory.

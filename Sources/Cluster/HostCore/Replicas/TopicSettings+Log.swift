@@ -35,6 +35,23 @@ extension TopicSettings {
             settings.compaction = compaction
             settings.segmentAgeMax = min(segmentMilliseconds, compactionLagMax)
         }
+        settings.archive = archiveSettings
+        return settings
+    }
+
+    private var archiveSettings: ArchiveSettings {
+        var settings = ArchiveSettings()
+        // A setting that this release does not know may be what protects the records.
+        guard !suspendsCompaction else { return settings }
+        guard remote.isEnabled else {
+            if remote.deletesOnDisable { settings.mode = .deleting }
+            return settings
+        }
+        settings.mode = isUploading ? .uploading : .paused
+        guard !cleanupPolicy.compacts else { return settings }
+        let (milliseconds, bytes) = localRetention
+        settings.localAge = milliseconds < 0 ? nil : milliseconds
+        settings.localSize = bytes < 0 ? nil : UInt64(bytes)
         return settings
     }
 }

@@ -44,7 +44,8 @@ package struct ShardRouter: Sendable {
         case .stop(let permits): split(permits, by: \.group).map { ($0, .stop($1)) }
         case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
-        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .peerClock, .setCopyRate:
+        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .peerClock, .setCopyRate,
+            .permitArchiving:
             (0..<count).map { ($0, command) }
         }
     }
@@ -61,6 +62,10 @@ package struct ShardRouter: Sendable {
         case .permitStops(let groups, let server):
             (0..<count).map { owner in
                 (owner, .permitStops(groups.filter { shard(of: $0) == owner }, on: server))
+            }
+        case .archive(let groups, let round):
+            (0..<count).map { owner in
+                (owner, .archive(groups.filter { shard(of: $0) == owner }, round: round))
             }
         case .flush, .listReplicas, .listLeaderships, .handOver: (0..<count).map { ($0, request) }
         }

@@ -19,6 +19,7 @@ package import Faults
 /// groups/                    the log of consumer groups, created with its first record
 /// partitions/ID-NUMBER/      one log each, by topic id: names never become paths; replicas that came
 ///                            later than their partition have their assignment behind the number
+/// restoring/                 a replica while it is built from the bucket
 /// meta.damaged/              the earlier files of a log while it is rebuilt; also in partitions/
 /// damaged-STORE/             the files of an earlier store, whose votes or metadata log were damaged
 /// ```
@@ -146,6 +147,31 @@ package struct DataDirectory: Sendable {
     /// Makes the creation and removal of folders durable.
     package func syncPartitions() throws(FileError) {
         try fileSystem.syncDirectory(path + "/partitions")
+    }
+
+    /// Has a replica's folder built elsewhere, and moves it into place durably; blocks.
+    ///
+    /// Does nothing if the folder exists, so a replica that is in use is never replaced.
+    package func build(_ folder: ReplicaFolder, by fill: (String) throws(Fault) -> Void)
+        throws(Fault)
+    {
+        func onDisk<Value>(_ body: () throws(FileError) -> Value) throws(Fault) -> Value {
+            try Result(catching: body).mapError { Fault($0) }.get()
+        }
+        let (staging, target) = (path + "/restoring", path(of: folder))
+        if try onDisk({ () throws(FileError) in try fileSystem.status(of: target) }) == nil {
+            try onDisk { () throws(FileError) in
+                if try fileSystem.status(of: staging) != nil { try fileSystem.removeTree(staging) }
+                try fileSystem.createDirectory(staging)
+                try fileSystem.syncDirectory(path)
+            }
+            try fill(staging)
+            try onDisk { () throws(FileError) in try fileSystem.rename(staging, to: target) }
+        }
+        try onDisk { () throws(FileError) in
+            try syncPartitions()
+            try fileSystem.syncDirectory(path)
+        }
     }
 
     /// Removes all files of a replica; a missing folder is no error.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ArchiveCore
 package import CommitLog
 package import GroupCore
 package import Records
@@ -38,7 +39,7 @@ package struct DeadLetters: Sendable {
     ///
     /// - Parameter sizeMax: The target's limit for a batch, in bytes.
     package func batch(
-        for topic: GroupTopic, sizeMax: Int, from log: LogSnapshot, inflatedSizeMax: Int,
+        for topic: GroupTopic, sizeMax: Int, from log: WholeLog, inflatedSizeMax: Int,
         at time: Timestamp
     ) throws(LogError) -> Batch {
         let first = Offset(spans[0].offsets.lowerBound)
@@ -95,12 +96,12 @@ package struct DeadLetters: Sendable {
     }
 
     private func read(
-        from first: Offset, of log: LogSnapshot, sizeMax: Int, _ inflatedSizeMax: Int
+        from first: Offset, of log: WholeLog, sizeMax: Int, _ inflatedSizeMax: Int
     ) throws(LogError) -> Originals {
         guard first >= log.logStartOffset else {
             return Originals(end: log.logStartOffset.rawValue)
         }
-        let batches = try log.read(from: first, bytesMax: Self.batchSize, verifying: true).batches
+        let batches = try log.read(from: first, bytesMax: Self.batchSize)
         var found = Originals(end: batches.nextOffset.rawValue)
         var (rest, total) = (spans[...], 0)
         do throws(BatchError) {

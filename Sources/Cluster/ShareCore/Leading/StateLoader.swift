@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ArchiveCore
 package import ClusterCore
 package import CommitLog
 package import ControlCore
@@ -34,7 +35,7 @@ package protocol ShareHost: AnyObject {
     func find(
         in partition: GroupPartition,
         _ query:
-            @escaping @Sendable (LogSnapshot, _ inflatedSizeMax: Int) throws(LogError) -> Offset,
+            @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(LogError) -> Offset,
         then completion: @escaping Completion<Offset>)
 
     /// Calls the coordinator of a group.

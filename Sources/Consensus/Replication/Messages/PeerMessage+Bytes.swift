@@ -28,6 +28,7 @@ internal import Records
 /// 12 repair                first, entries
 /// 13 cleaning question     signed horizon, signed highest clean offset
 /// 14 cleaning answer       signed clean offset
+/// 15 snapshot with states  as 8, then their count, and length and bytes of each
 ///
 /// entries: their count, then for each: term │ 1 kind │ signed base offset │ records │ signed
 ///          maximum timestamp │ 4 checksum │ length │ payload
@@ -133,7 +134,7 @@ extension PeerMessage {
         case .appendReply(.rejected): 5
         case .heartbeat: 6
         case .heartbeatReply: 7
-        case .snapshot: 8
+        case .snapshot: states.isEmpty ? 8 : 15
         case .timeoutNow: 9
         case .notMember: 10
         case .repairRequest: 11
@@ -170,6 +171,8 @@ extension PeerMessage {
             writer.add(snapshot.lastTerm)
             writer.add(signed: offset.rawValue)
             writer.add(block: snapshot.configuration.encoded)
+            if !states.isEmpty { writer.add(UInt64(states.count)) }
+            for state in states { writer.add(block: state) }
         case .timeoutNow, .notMember: break
         case .repairRequest(let request):
             writer.add(request.first)
@@ -219,7 +222,7 @@ extension PeerMessage {
                     round: try reader.number("the round"),
                     quietIndex: try reader.index("the quiet index")))
         case 7: return .heartbeatReply(HeartbeatReply(round: try reader.number("the round")))
-        case 8: return try readSnapshot(from: &reader)
+        case 8, 15: return try readSnapshot(from: &reader, hasStates: kind == 15)
         case 9: return .timeoutNow
         case 10: return .notMember
         case 11:
@@ -243,7 +246,7 @@ extension PeerMessage {
     }
 
     private mutating func readSnapshot(
-        from reader: inout MessageReader
+        from reader: inout MessageReader, hasStates: Bool
     ) throws(PeerMessageError) -> Message.Body {
         let index = try reader.index("the last index")
         let term = try reader.term("the last term")
@@ -252,6 +255,10 @@ extension PeerMessage {
         guard let members = Configuration(encoded: words[...]) else {
             throw .malformed("the members")
         }
+        for _ in 0..<(hasStates ? try reader.count("the states", max: 16) : 0) {
+            states.append(Array(try reader.block("a state", max: 256)))
+        }
+        guard states.isEmpty != hasStates else { throw .malformed("the states") }
         return .snapshot(Snapshot(lastIndex: index, lastTerm: term, configuration: members))
     }
 
@@ -284,7 +291,9 @@ extension PeerMessage {
         case .snapshot(let snapshot):
             guard snapshot.lastIndex > .zero, snapshot.lastTerm > .zero,
                 snapshot.lastTerm <= message.term, offset >= .zero,
-                snapshot.configuration.members.count <= Configuration.membersMax
+                snapshot.configuration.members.count <= Configuration.membersMax,
+                Log.areValid(
+                    states: states, at: LogPosition(index: snapshot.lastIndex.next, offset: offset))
             else { throw .malformed("a snapshot") }
         case .repairRequest(let request):
             guard request.first > .zero, request.first <= request.last else {

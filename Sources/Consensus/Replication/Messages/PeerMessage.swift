@@ -14,6 +14,8 @@ public struct PeerMessage: Sendable, Equatable {
     public var entries: [LogEntry]
     /// The offset of the first record left in the leader's log; only for snapshots.
     public var offset: Offset
+    /// The payloads of the states that apply at that offset; only for snapshots.
+    package var states: [[UInt8]] = []
     /// Whether the entries are for a replica that is being built or is far behind.
     ///
     /// The entries of other messages are sent first. This property is not sent.

@@ -43,11 +43,11 @@ extension Replica {
         case .send(let message): send(message, into: &outputs)
         case .sendStored(let request): outputs.append(.read(request, log.entryReader()))
         case .commit(let index):
-            let start = log.logStartOffset
+            let start = log.localStart
             log.commit(upTo: min(index, log.lastIndex))
             outputs.append(.event(.committed(index)))
             // Files are removed once a checkpoint has the new start.
-            if log.logStartOffset > start { outputs.append(.wrote) }
+            if log.localStart > start { outputs.append(.wrote) }
             // Retention may have waited for this commit to remove a segment.
             if let moved = moveCacheStart() { followUps.append(moved) }
         case .roleChanged(let report):
@@ -64,7 +64,7 @@ extension Replica {
         case .changeEnded(let refusal): outputs.append(.event(.changeEnded(refusal)))
         case .transferEnded: outputs.append(.event(.transferEnded))
         case .installSnapshot(let snapshot, _):
-            install(snapshot, at: message?.offset ?? .zero, into: &outputs)
+            install(snapshot, at: message?.offset ?? .zero, message?.states ?? [], into: &outputs)
         case .repair(let first, let infos):
             repair(first, infos, carrying: message, into: &outputs)
         case .observed(let observation):
@@ -163,7 +163,8 @@ extension Replica {
     }
 
     private func install(
-        _ snapshot: Snapshot, at offset: Offset, into outputs: inout [ReplicaOutput]
+        _ snapshot: Snapshot, at offset: Offset, _ states: [[UInt8]],
+        into outputs: inout [ReplicaOutput]
     ) {
         do throws(LogError) {
             unfinished = nil
@@ -177,13 +178,13 @@ extension Replica {
             }
             try log.reset(
                 after: snapshot.lastIndex, term: snapshot.lastTerm, offset: offset,
-                configuration: snapshot.configuration.encoded, now: now)
+                configuration: snapshot.configuration.encoded, states: states, now: now)
             purgeGuard = PurgeGuard(hasRecords: false)
             followUps.append(.snapshotInstalled(snapshot))
         } catch {
             if case .diskFull = error {
                 // The core takes no other entries until the snapshot is installed.
-                unfinished = (snapshot, offset)
+                unfinished = (snapshot, offset, states)
                 outputs.append(.event(.diskFull(error)))
             } else {
                 fail(error, into: &outputs)
@@ -194,8 +195,8 @@ extension Replica {
 
     /// Retries a snapshot installation that failed because the disk was full.
     func installAgain(into outputs: inout [ReplicaOutput]) {
-        guard let (snapshot, offset) = unfinished else { return }
-        install(snapshot, at: offset, into: &outputs)
+        guard let (snapshot, offset, states) = unfinished else { return }
+        install(snapshot, at: offset, states, into: &outputs)
         performFollowUps(into: &outputs)
     }
 
@@ -253,7 +254,7 @@ extension Replica {
             // The offset belongs to the log's first entry. Drop the message if retention has moved
             // the log's start and the core has not processed that yet.
             guard log.firstIndex.previous == snapshot.lastIndex else { return }
-            peer.offset = log.startOffset
+            (peer.offset, peer.states) = (log.startOffset, log.snapshotStates)
         default: break
         }
         if completeTerms(of: &peer.message, into: &outputs) { outputs.append(.send(peer)) }

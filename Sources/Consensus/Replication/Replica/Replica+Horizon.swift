@@ -37,7 +37,12 @@ extension Replica {
         let isComplete =
             allReplicasAreMembers && known.count == members.count && raft.membersAreSettled
         let highest = known.max() ?? .zero
-        log.noteCleaning(horizon: isComplete ? known.min() ?? .zero : .zero, highest: highest)
+        var horizon = isComplete ? known.min() ?? .zero : .zero
+        // The tail in the archive is one more copy that must not miss a tombstone.
+        if log.settings.archive.mode == .uploading, let archive = log.archive {
+            horizon = min(horizon, archive.tailEnd.offset)
+        }
+        log.noteCleaning(horizon: horizon, highest: highest)
         for member in members where member != id {
             send(
                 .question(horizon: log.horizon.rawValue, highest: highest.rawValue), to: member,

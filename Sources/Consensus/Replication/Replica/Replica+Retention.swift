@@ -22,6 +22,9 @@ extension Replica {
     /// True also for a replica that joins a group and does not know its members yet.
     package var hasCopies: Bool { ask { !$0.isOnlyMember || $0.isRebuilding } }
 
+    /// Whether the log start moves by an entry: with copies, and while it lies before the local start.
+    var statesStarts: Bool { hasCopies || log.hasArchivedRecords }
+
     /// Deletes the records before an offset.
     ///
     /// - Parameter offset: The new log start offset; `nil` for the high watermark.
@@ -31,7 +34,7 @@ extension Replica {
         before offset: Offset?, into outputs: inout [ReplicaOutput]
     ) throws(DeletionRefusal) -> Offset {
         let offset = offset ?? log.highWatermark
-        guard hasCopies else {
+        guard statesStarts else {
             do throws(LogError) {
                 try log.deleteRecords(before: offset)
             } catch { throw .log(error) }
@@ -70,9 +73,10 @@ extension Replica {
     ///
     /// - Parameter countsAge: Whether segments are removed for their age.
     func expiredEnd(countsAge: Bool) -> Offset? {
-        guard !hasCopies || raft.isReady else { return nil }
+        guard !statesStarts || raft.isReady else { return nil }
         let end = log.expiredEnd(
-            now: now, keepingFrom: hasCopies ? firstNeeded : nil, countsAge: countsAge)
+            now: now, keepingFrom: firstNeeded(beyond: log.settings.retentionSize),
+            countsAge: countsAge)
         return end > log.logStartOffset ? end : nil
     }
 
@@ -83,13 +87,13 @@ extension Replica {
     ///   - countsAge: Whether segments are removed for their age.
     func applyRetention(upTo limit: Offset, countsAge: Bool, into outputs: inout [ReplicaOutput]) {
         if let end = expiredEnd(countsAge: countsAge).map({ min($0, limit) }) {
-            if hasCopies {
+            if statesStarts {
                 wantedStart = max(wantedStart, end)
             } else {
                 log.moveLogStart(to: end)
             }
         }
-        if hasCopies { stateStart(into: &outputs) }
+        if statesStarts { stateStart(into: &outputs) }
         noteLogStart(into: &outputs)
     }
 
@@ -102,15 +106,32 @@ extension Replica {
     @discardableResult
     func stateStart(into outputs: inout [ReplicaOutput]) -> LogError? {
         let start = max(wantedStart, log.logStartOffset)
-        guard start > log.statedStart, !log.hasPendingStart, raft.isReady, !raft.followersAreNone
+        guard start > log.statedStart, !log.hasPendingStart, mayAppendControl(in: nil),
+            !raft.followersAreNone || start > log.logStartOffset
         else { return nil }
-        switch raft.proposalRefusal(expecting: nil, bytes: 0) {
-        case nil, .tooMuchUncommitted: break
-        case .notLeader, .staleTerm, .transferring, .storageFailed: return nil
+        return appendControl(into: &outputs) { () throws(LogError) in
+            try log.appendStart(start, now: now)
         }
+    }
+
+    /// Whether the replica leads and takes an entry without records, which no limit of bytes refuses.
+    func mayAppendControl(in term: Term?) -> Bool {
+        guard raft.isReady else { return false }
+        return switch raft.proposalRefusal(expecting: term, bytes: 0) {
+        case nil, .tooMuchUncommitted: true
+        case .notLeader, .staleTerm, .transferring, .storageFailed: false
+        }
+    }
+
+    /// Has the log append an entry without records, and replicates it.
+    ///
+    /// - Returns: The error that prevented the write, which was reported.
+    func appendControl(
+        into outputs: inout [ReplicaOutput], _ append: () throws(LogError) -> LogEntry
+    ) -> LogError? {
         do throws(LogError) {
-            let entry = try log.appendStart(start, now: now)
-            cache.add(entry, at: log.lastIndex)
+            let entry = try append()
+            if !raft.followersAreNone { cache.add(entry, at: log.lastIndex) }
             outputs.append(.wrote)
             step(.appended([EntryInfo(term: entry.term, size: entry.size)]), into: &outputs)
             if isRelaxed { tellWritten(into: &outputs) }
@@ -123,11 +144,10 @@ extension Replica {
 
     /// The first entry that a live follower lacks.
     ///
-    /// `nil` if no follower lacks any, or if the log exceeds its retention size by more than
-    /// ``lagBytesMax``.
-    private var firstNeeded: LogIndex? {
+    /// `nil` if no follower lacks any, or if the log exceeds a size by more than ``lagBytesMax``.
+    func firstNeeded(beyond kept: UInt64?) -> LogIndex? {
         guard raft.role == .leader else { return nil }
-        if let kept = log.settings.retentionSize, log.size > kept &+ lagBytesMax { return nil }
+        if let kept, log.size > kept &+ lagBytesMax { return nil }
         return raft.followers.filter(\.isActive).map(\.match.next).min()
     }
 

@@ -82,7 +82,7 @@ public final class Replica {
     /// Inputs to pass to the core before any other.
     var followUps: [Input] = []
     /// A snapshot that could not be installed because the disk was full; each tick retries.
-    var unfinished: (snapshot: Snapshot, offset: Offset)?
+    var unfinished: (snapshot: Snapshot, offset: Offset, states: [[UInt8]])?
     /// Whether the damaged log has committed entries beyond the core's, since it seemed to be alone.
     private(set) var showsAll = false
     /// Whether the core knows that the log or the journal has failed.

@@ -108,6 +108,12 @@ final class FetchCall {
                 session.rows[place].isPassedOver = true
                 continue
             }
+            let offset = Offset(session.rows[place].item.offset)
+            if session.rows[place].partition?.isArchived(offset) == true {
+                guard let found = takeArchived(place, left: left, into: source) else { continue }
+                session.rows[place].take(found, in: memory, left: &left, isFirst: left == room)
+                continue
+            }
             guard slow.isEmpty, room - left < Self.loopBytesMax,
                 let found = readCached(place, left: left, into: source)
             else {
@@ -143,6 +149,25 @@ final class FetchCall {
                 mayBlock: false, into: source)
         } catch {
             // The reader thread repeats the read and reports the error.
+            return nil
+        }
+    }
+
+    /// Takes records that were read from the bucket; the session hears of those that are not here yet.
+    ///
+    /// So all such partitions are read together, and no local records wait for them.
+    private func takeArchived(_ place: Int, left: Int, into source: BatchMemory.Source)
+        -> FetchedBatches?
+    {
+        let item = session.rows[place].item
+        do throws(Fault) {
+            return try session.rows[place].partition?.takeArchived(
+                from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
+                into: source, orTell: session.changes, slot: place)
+        } catch {
+            // Consumers retry after a storage error, and keep their position.
+            session.rows[place].fail(
+                error.code == .dataLoss ? Fault(.storageFailed, error.message) : error)
             return nil
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import BrokerRuntime
+internal import CommitLog
 internal import Faults
 internal import KafkaProtocol
 internal import Records
@@ -14,9 +15,9 @@ extension RequestHandlers {
         static let latest: Int64 = -1
         static let earliest: Int64 = -2
         static let maxTimestamp: Int64 = -3
-        /// All segments are local, so this equals the earliest offset.
+        /// The first offset on the leader's disk.
         static let earliestLocal: Int64 = -4
-        /// Tiered storage is not supported: no segment was uploaded or will be.
+        /// The last offset in the bucket, and the one after it.
         static let latestTiered: Int64 = -5
         static let earliestPendingUpload: Int64 = -6
 
@@ -78,9 +79,11 @@ extension RequestHandlers {
             let end = try partition.bounds.upperBound
             row.offset = (isolation == .committed ? partition.lastStableOffset : end).rawValue
             row.leaderEpoch = Int32(clamping: partition.term.rawValue)
-        case Place.earliest, Place.earliestLocal:
-            let offset = try partition.bounds.lowerBound
+        case Place.earliest, Place.earliestLocal, Place.latestTiered, Place.earliestPendingUpload:
+            guard let offset = try Self.bound(timestamp, of: partition) else { return }
             row.offset = offset.rawValue
+            // Tools ask for the bounds of many partitions, also while the bucket is down.
+            guard !partition.isArchived(offset) else { return }
             row.leaderEpoch = try await epoch(of: offset, in: partition)
         case Place.maxTimestamp:
             guard let found = try await partition.recordWithMaxTimestamp(isolation: isolation)
@@ -88,7 +91,6 @@ extension RequestHandlers {
             row.offset = found.offset.rawValue
             row.timestamp = found.timestamp.rawValue
             row.leaderEpoch = try await epoch(of: found.offset, in: partition)
-        case Place.latestTiered, Place.earliestPendingUpload: break
         // Any other value is a timestamp; negative ones lie before 1970.
         default:
             let found = try await partition.find(
@@ -97,6 +99,20 @@ extension RequestHandlers {
             row.offset = found.offset.rawValue
             row.timestamp = time.rawValue
             row.leaderEpoch = try await epoch(of: found.offset, in: partition)
+        }
+    }
+
+    /// One of the places at which the log or a tier begins or ends; `nil` for a tier without records.
+    private static func bound(_ place: Int64, of partition: Partition) throws(Fault) -> Offset? {
+        let log = try partition.snapshot()
+        let tieredEnd = log.archive.flatMap {
+            $0.end.offset > log.logStartOffset ? $0.end.offset : nil
+        }
+        return switch place {
+        case Place.earliest: log.logStartOffset
+        case Place.earliestLocal: log.localStart
+        case Place.latestTiered: tieredEnd?.advanced(by: -1)
+        default: tieredEnd
         }
     }
 

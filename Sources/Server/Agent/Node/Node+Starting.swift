@@ -47,6 +47,7 @@ extension Node {
         }
         var cluster: NodeCluster?
         var traces: NodeTraces?
+        var remote: RemoteStorage.Access?
         do throws(Fault) {
             if let address = addresses.peers {
                 let entrance = ClusterEntrance(
@@ -65,10 +66,11 @@ extension Node {
             traces = spans
             var brokerSettings = settings.broker
             brokerSettings.plaintext = addresses.plaintext(settings.tls)
-            let broker = try await BlockingWork.run { [brokerSettings] () throws(Fault) in
+            remote = try RemoteStorage.Access(settings, logger: logger)
+            let broker = try await BlockingWork.run { [brokerSettings, remote] () throws(Fault) in
                 try Broker.open(
                     store, settings: brokerSettings, logger: logger, link: links, gossip: gossip,
-                    members: servers, meters: meters, traces: spans.recorder)
+                    members: servers, meters: meters, traces: spans.recorder, remote: remote)
             }
             preparation.tls?.refuseKeys(of: broker)
             return NodeParts(
@@ -76,6 +78,7 @@ extension Node {
                 broker: broker, traces: spans, servers: servers, gossip: gossip, cluster: cluster,
                 localSocket: preparation.localSocket, logger: logger)
         } catch {
+            remote?.close()
             await gossip?.cut()
             await cluster?.close()
             await traces?.finish()

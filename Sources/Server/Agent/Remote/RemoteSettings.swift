@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 package import ObjectStore
 
 /// The bucket for old records and restore points, and how it is used.
@@ -15,4 +16,10 @@ package struct RemoteSettings: Sendable, Equatable {
 extension Settings {
     /// The settings of object storage; `nil` without a bucket.
     package var remote: RemoteSettings? { remoteValues.bucket.bucket.isEmpty ? nil : remoteValues }
+
+    /// The bytes of `remote.cache`; 0 without a bucket.
+    var remoteCacheBytes: Int {
+        guard let remote else { return 0 }
+        return remote.cache ?? min(memory.limit > 0 ? memory.limit / 16 : .max, 256 << 20)
+    }
 }

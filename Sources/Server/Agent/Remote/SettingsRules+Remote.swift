@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import Faults
 internal import ObjectStore
 
@@ -14,7 +15,11 @@ extension SettingsRules {
                 Rule(
                     keys: ["remote.bucket"] + changed.map(\.key),
                     demand: "the settings of object storage require remote.bucket",
-                    holds: { _ in changed.isEmpty })
+                    holds: { _ in changed.isEmpty }),
+                Rule(
+                    keys: ["topics.default.remote.storage.enable", "remote.bucket"],
+                    demand: "tiered topics require remote.bucket",
+                    holds: { !$0.topicDefaults.remote.isEnabled }),
             ]
         }
         let store = TelemetrySettings.Endpoint(bucket.endpoint)

@@ -100,7 +100,7 @@ extension SettingsTable {
             "remote.cache", \.remoteValues.cache, range: "size, 16MiB to 1TiB, or auto",
             about: """
                 Memory for records and manifests that are read from the bucket. With auto, it is \
-                a part of memory.limit.
+                1/16 of memory.limit, and at most 256MiB.
                 """,
             render: { $0.map(SettingText.text(bytes:)) ?? "auto" },
             parse: { text in

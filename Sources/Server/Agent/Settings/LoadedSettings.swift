@@ -49,9 +49,11 @@ public struct LoadedSettings: Sendable, Equatable {
         }
         settings.memory.limit = max((whole >> 20) << 20, SettingsTable.memoryLimits.lowerBound)
         let limit = max(whole / serverCount, SettingsTable.memoryLimits.lowerBound)
+        // The cache of a bucket is taken from all other budgets alike.
+        let rest = max(limit / 2, limit - settings.remoteCacheBytes / 7 * 8)
         for definition in SettingsTable.definitions where !set.contains(definition.key) {
             if let share = definition.share {
-                settings[keyPath: share.path] = share.size(of: limit)
+                settings[keyPath: share.path] = share.size(of: rest)
             }
         }
         for (key, path, divisor) in Self.cappedLimits where !set.contains(key) {
@@ -82,7 +84,8 @@ public struct LoadedSettings: Sendable, Equatable {
     var memoryWarning: String? {
         let shares = SettingsTable.definitions.compactMap(\.share)
         let (sum, limit) = (
-            shares.reduce(0) { $0 + settings[keyPath: $1.path] }, settings.memory.limit
+            shares.reduce(settings.remoteCacheBytes) { $0 + settings[keyPath: $1.path] },
+            settings.memory.limit
         )
         guard limit > 0, sum > limit / 8 * 7 else { return nil }
         return "the memory budgets add up to \(SettingText.text(bytes: sum)), more than 7/8 of "

@@ -70,11 +70,11 @@ struct SettingDefinition: Sendable {
 
     /// The key for the default of a topic setting.
     ///
-    /// It takes no value that needs a feature level, since a founder may be held at level 0. A rule
-    /// guards the exception, `cleanup.policy`.
+    /// It takes no value that needs a feature level, since a founder may be held at level 0. Rules
+    /// guard the exceptions: `cleanup.policy` and the settings of tiering.
     init(defaultOf topic: TopicSettingDefinition, key: String, note: String) {
         self.key = key
-        let takesAll = topic.name == TopicSettingDefinition.policyName
+        let takesAll = topic.hasLeveledDefault
         let range = takesAll ? topic.range : topic.earlierRange ?? topic.range
         self.range = range
         about = "\(topic.description) \(note)"

@@ -320,6 +320,8 @@ extension Settings {
         broker.copyBytesPerSecond = copyBytesPerSecond
         broker.featureLevelMax = featureLevelMax
         broker.memory = memory
+        broker.points.interval = remoteValues.pointInterval.milliseconds
+        broker.points.count = remoteValues.pointsKept
         broker.sharedSettings = SharedSettings(shared)
         return broker
     }

@@ -151,7 +151,7 @@ public enum SettingsReference {
             return " Requires feature level \(level)."
         }
         return definition.role == .compatibility
-            || definition.name == TopicSettingDefinition.policyName
+            || definition.hasLeveledDefault
             ? " Non-default values require feature level \(level)."
             : " Below feature level \(level): \(earlier)."
     }

@@ -48,8 +48,21 @@ enum SettingsRules {
                     \(ClusterState.topicRulesLevel)
                     """,
                 holds: {
-                    $0.featureLevelMax
-                        >= TopicDefaults.featureLevel(of: TopicDefaults($0.topicDefaults).entries)
+                    $0.featureLevelMax >= ClusterState.topicRulesLevel
+                        || $0.topicDefaults.cleanupPolicy == .delete
+                }),
+            Rule(
+                keys: [
+                    "topics.default.remote.storage.enable", "topics.default.local.retention.ms",
+                    "topics.default.local.retention.bytes", "cluster.feature_level_max",
+                ],
+                demand:
+                    "the defaults of tiering require feature level \(ClusterState.objectStorageLevel)",
+                holds: {
+                    let entries = TopicDefaults($0.topicDefaults).entries.filter {
+                        $0.name != TopicSettingDefinition.policyName
+                    }
+                    return $0.featureLevelMax >= TopicDefaults.featureLevel(of: entries)
                 }),
             Rule(
                 keys: ["limits.queue", "limits.record"],

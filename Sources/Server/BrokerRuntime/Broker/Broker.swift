@@ -108,6 +108,21 @@ public final class Broker: Sendable {
         gossip: (any ServerGossip)? = nil, members: ServerRegistry? = nil,
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder()
     ) throws(Fault) -> Broker {
+        try open(
+            store, settings: settings, logger: logger, clock: clock, link: link, gossip: gossip,
+            members: members, meters: meters, traces: traces, remote: nil)
+    }
+
+    /// Opens a locked data directory, of a server that may have a bucket.
+    ///
+    /// - Parameter remote: Closed with the broker.
+    package static func open(
+        _ store: ServerStore, settings: BrokerSettings, logger: Logger,
+        clock: BrokerClock = .system, link: (any ClusterLink)? = nil,
+        gossip: (any ServerGossip)? = nil, members: ServerRegistry? = nil,
+        meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
+        remote: RemoteStorage.Access?
+    ) throws(Fault) -> Broker {
         let layout: StoreLayout = link == nil ? .standalone : .clustered
         let identity = NodeIdentity(
             store: store.id, membership: layout.hasPeers ? store.membership : nil)
@@ -115,6 +130,7 @@ public final class Broker: Sendable {
         if layout.hasPeers {
             controlSettings.holdsGroupLog = try GroupCoordinator.needsMove(in: store.directory)
         }
+        controlSettings.remote = remote == nil ? nil : settings.points
         let control = ControlPlane()
         let view = SharedView(own: identity.server, control: control, now: clock.monotonic)
         let peers = PeerRouter(own: identity.server, link: link, control: control)
@@ -127,7 +143,7 @@ public final class Broker: Sendable {
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
-            traces: traces, logger: logger, hooks: hooks)
+            traces: traces, logger: logger, hooks: hooks, remote: remote)
         do throws(Fault) {
             let spec = ReplicaSpec.metadata(
                 of: identity, segmentSize: settings.metadataSnapshotBytes, hasPeers: layout.hasPeers

@@ -3,7 +3,7 @@
 public import AccessCore
 public import ClusterCore
 internal import CommitLog
-internal import ControlCore
+package import ControlCore
 public import GroupCore
 internal import HostCore
 package import PartitionRuntime
@@ -77,6 +77,8 @@ public struct BrokerSettings: Sendable, Equatable {
     /// The beginning of the names of all dead-letter topics.
     package var deadLetterPrefix = DeadLetterTopic.defaultPrefix
     package var memory = MemorySettings()
+    /// The settings of restore points, if the broker is opened with a bucket.
+    package var points = PointSettings()
 
     /// The default settings.
     public init() {}

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -124,6 +125,13 @@ final class ControlThread: @unchecked Sendable {
             Task { [queue, peers = parts.peers] in
                 let result = await peers.call(server, kind, payload, timeout: timeout)
                 queue.push(.input(.called(ticket, result)))
+            }
+        case .bucket(let task, let ticket):
+            guard let remote = parts.replicas.disk.remote else {
+                preconditionFailure("a task for a bucket that the server lacks")
+            }
+            remote.controllers.submit { [queue] in
+                queue.push(.input(.stored(ticket, task(remote.access.prompt))))
             }
         case .tell(let servers, let note):
             let (kind, payload) = note.encoded

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -42,17 +43,34 @@ struct ShareRouter: Sendable {
 
     // MARK: Reads
 
+    /// How long the reads of a turn wait for records from the bucket.
+    private static let archiveWaitMax = Duration.milliseconds(100)
+
     /// Performs reads; `nil` if they have to wait for memory, or for the disk without `mayBlock`.
-    func read(_ reads: [ShareRead], in memory: Reservation, mayBlock: Bool) -> [Result<
-        FetchedBatches, Fault
-    >]? {
+    ///
+    /// - Parameter archived: Woken once records have come from the bucket, if the reads are to wait for them.
+    func read(_ reads: [ShareRead], in memory: Reservation, mayBlock: Bool, archived: Waiter? = nil)
+        -> [Result<FetchedBatches, Fault>]?
+    {
         var results: [Result<FetchedBatches, Fault>] = []
         let source = memory.claiming(BatchMemory.heap)
         for read in reads {
             do throws(Fault) {
-                let found = try partition(read.partition).readStored(
+                let partition = try partition(read.partition)
+                var found = try partition.readStored(
                     from: read.offset, bytesMax: read.bytesMax, isolation: read.isolation,
                     mayBlock: mayBlock, into: source)
+                if found == nil, partition.isArchived(read.offset) {
+                    found = try partition.takeArchived(
+                        from: read.offset, bytesMax: read.bytesMax, isolation: read.isolation,
+                        into: source,
+                        orCall: { archived?.wake(.success(())) })
+                    // The other partitions' records do not wait; the node asks for these again.
+                    if found == nil, mayBlock, archived == nil {
+                        results.append(.success(try partition.snapshot().nothing(at: read.offset)))
+                        continue
+                    }
+                }
                 guard let found else { return nil }
                 let lacksMemory =
                     found.nextOffset == read.offset && read.offset < found.highWatermark
@@ -67,14 +85,17 @@ struct ShareRouter: Sendable {
 
     /// Performs reads on a reader thread, once the first of them has memory.
     func read(_ reads: [ShareRead]) async throws(Fault) -> [Result<FetchedBatches, Fault>] {
-        var shortage = 0
+        var (shortage, archived) = (0, Waiter?.some(Waiter()))
         while true {
             let credit = try await Reservation.wait(for: shortage, in: memory.responses)
-            let results = try await queries.replicas.disk.readers.run {
-                read(reads, in: credit, mayBlock: true)
+            let results = try await queries.replicas.disk.readers.run { [archived] in
+                read(reads, in: credit, mayBlock: true, archived: archived)
             }
             if let results { return results }
             shortage = credit.takeShortage()
+            guard shortage == 0, let waiter = archived.take() else { continue }
+            // After the limit the reads go on without those records.
+            try? await waiter.wait(atMost: Self.archiveWaitMax, orFail: .stopping)
         }
     }
 

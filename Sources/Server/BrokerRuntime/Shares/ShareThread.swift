@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -160,7 +161,7 @@ final class ShareThread: ShareHost {
 
     func find(
         in key: GroupPartition,
-        _ query: @escaping @Sendable (LogSnapshot, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         start(in: .lookups, then: completion) { [router] () throws(Fault) in

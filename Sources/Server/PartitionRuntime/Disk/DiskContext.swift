@@ -18,12 +18,15 @@ package final class DiskContext: Sendable {
     package let readers = JobPool(threadCount: readerCount)
     /// The threads that sync and remove files.
     package let syncers: JobPool
+    /// `nil` for a server without a bucket.
+    package let remote: RemoteStorage?
     package let clock: BrokerClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
     let appendGate: DecompressionGate
     /// A gate of their own for lookups by time, which wait for the disk in their turn.
     let lookupGate: DecompressionGate
+    let remoteLookupGate: DecompressionGate
     let queues: QueueLimits
     let verifiesReads: Bool
     /// Whether the data directory is still in place.
@@ -46,6 +49,7 @@ package final class DiskContext: Sendable {
     init(
         _ directory: DataDirectory, settings: StorageSettings, clock: BrokerClock,
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
+        remote: RemoteStorage.Access? = nil,
         isInPlace: @escaping @Sendable () -> Bool = { true },
         observe: @escaping @Sendable (StorageEvent) -> Void = { _ in }
     ) {
@@ -58,6 +62,8 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2)
         appendGate = DecompressionGate(settings.memory)
         lookupGate = DecompressionGate(settings.memory)
+        remoteLookupGate = DecompressionGate(settings.memory)
+        self.remote = remote.map { RemoteStorage($0, clock: clock) }
         queues = QueueLimits(settings)
         verifiesReads = settings.verifyReads
         guardian = Mutex(
@@ -68,6 +74,8 @@ package final class DiskContext: Sendable {
 
     /// Finishes the jobs that are queued and ends the pools' threads.
     func close() {
+        remote?.access.close()
+        remote?.join()
         readers.close()
         syncers.close()
     }

@@ -19,7 +19,10 @@ extension StorageEvent {
         case .replica(_, .lostEntries), .replica(_, .halted), .repair(_, .damageFound),
             .repair(_, .rebuildNeeded), .asideNotRemoved, .lossNotMarked, .journalRewritten:
             .error
-        case .repair(_, .keepsFailing): .critical
+        case .archive(_, .failed): .error
+        case .archive(_, .resumed): .notice
+        case .archive: .debug
+        case .repair(_, .keepsFailing), .objectLost: .critical
         case .repair, .walReplayed: .notice
         case .walFailed, .walNotRemoved: .warning
         case .replica, .arrivalsNotRead, .arrivalsNotSaved, .compacted: .debug
@@ -83,6 +86,11 @@ extension StorageEvent {
         case .segmentsNotRemoved: "cannot delete old segments; retrying at the next startup"
         case .compacted: "compacted a partition"
         case .compactionFailed: "cannot compact a partition; retrying later"
+        case .archive(_, .uploaded): "uploaded records"
+        case .archive(_, .fenced): "an upload was abandoned after a leader change"
+        case .archive(_, .failed): "cannot upload to the bucket; the records stay on disk"
+        case .archive(_, .resumed): "uploads to the bucket have resumed"
+        case .objectLost: "an object in the bucket is missing or damaged"
         case .indexRebuilt: "rebuilt an index"
         case .indexNotRebuilt: "cannot rebuild an index"
         case .scrubFoundDamage: "the scrubber found damaged records"
@@ -171,7 +179,15 @@ extension StorageEvent {
             ]
         case .repair(let partition, .rebuildNeeded(let reason)):
             ["partition": "\(partition.name)", "reason": "\(reason)"]
-        case .repair(let partition, _): ["partition": "\(partition.name)"]
+        case .archive(let partition, .failed(let reason)):
+            ["partition": "\(partition.name)", "error": "\(reason)"]
+        case .objectLost(let partition, let damage):
+            [
+                "partition": "\(partition.name)", "damage": "\(damage)",
+                "err_code": "\(ErrorCode.dataLoss.text)",
+            ]
+        case .repair(let partition, _), .archive(let partition, _):
+            ["partition": "\(partition.name)"]
         case .replica(let partition, let observation):
             ["partition": "\(partition.name)", "event": "\(observation)"]
         }

@@ -75,6 +75,9 @@ enum StorageEvent: Sendable {
     /// A pass of compaction has ended.
     case compacted(Partition, cleanOffset: Int64)
     case compactionFailed(Partition, LogError)
+    case archive(Partition, ArchiveEvent)
+    /// A read has found an object in the bucket missing or damaged.
+    case objectLost(Partition, Damage)
     case indexRebuilt(Partition, segment: Offset)
     case indexNotRebuilt(Partition, LogError)
     /// The scrubber found damage.

@@ -35,7 +35,7 @@ package final class ReplicaManager: Sendable {
     package init(
         directory: DataDirectory, identity: NodeIdentity, hasPeers: Bool,
         settings: StorageSettings, clock: BrokerClock, meters: ServerMeters, traces: SpanRecorder,
-        logger: Logger, hooks: ReplicaHooks
+        logger: Logger, hooks: ReplicaHooks, remote: RemoteStorage.Access? = nil
     ) throws(Fault) {
         guard ShardRouter.counts.contains(settings.shardCount) else {
             throw Fault(
@@ -49,7 +49,7 @@ package final class ReplicaManager: Sendable {
         let journal = try directory.openJournal()
         disk = DiskContext(
             directory, settings: settings, clock: clock, meters: meters, traces: traces,
-            isInPlace: hooks.isInPlace, observe: observe)
+            remote: remote, isInPlace: hooks.isInPlace, observe: observe)
         arrivals = ArrivalStore(disk, partitions: partitions)
         // Before anything can be appended, so that a full disk refuses the very first batch.
         disk.checkSpace()
@@ -94,6 +94,9 @@ package final class ReplicaManager: Sendable {
             let node = ReplicaNode(nodeSettings, shard: number, of: commons, now: disk.clock.time)
             let host = ReplicaHost(node, leaderPause: settings.leaderPauseMilliseconds)
             host.cleaner.configure(cleaner, seed: .random(in: .min ... .max))
+            if let bucket = disk.remote?.access.patient {
+                host.archiver.configure(bucket, seed: .random(in: .min ... .max))
+            }
             let chores =
                 number == 0 ? ServerChores(disk, partitions: partitions, arrivals: arrivals) : nil
             shard.start(LogThread(shard, host: host, chores: chores, settings: settings))
@@ -283,6 +286,8 @@ package final class ReplicaManager: Sendable {
         guard !isClosed.exchange(true, ordering: .sequentiallyConsistent) else { return }
         let hasRun = !isAbandoned || !shards[0].isHeld
         for shard in shards { shard.beginStop(isAbandoned: isAbandoned) }
+        // The threads wait for their uploads, which end with this.
+        disk.remote?.access.close()
         for shard in shards { shard.join() }
         do throws(FileError) {
             if hasRun, disk.loss == nil { try commons.closeWAL(in: disk.directory.wal) }

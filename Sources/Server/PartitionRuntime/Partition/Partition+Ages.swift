@@ -25,8 +25,13 @@ extension Partition {
     }
 
     /// The timestamp of the first record at or after an offset; `nil` if it has none or cannot be read.
+    ///
+    /// For an archived record it is that of a later one, since the bucket is not read for a lag.
     private func timestamp(at offset: Offset) async -> Timestamp? {
         do throws(Fault) {
+            if case let log = try snapshot(), log.isArchived(offset) {
+                return log.archive?.prefixes.first { offset < $0.end }?.newestTime
+            }
             return timestamp(at: offset, in: try await read(from: offset, bytesMax: 1))
         } catch {
             // Retention may have deleted the record meanwhile, or it is damaged.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import CommitLog
 internal import Disk
 internal import Faults
@@ -38,9 +39,20 @@ extension Partition {
     /// The fault for a failed read; one to retry while other replicas may repair the damage.
     func readFault(for error: LogError) -> Fault {
         guard let path = error.path else { return Fault(error, of: name) }
+        if case .damaged(let damage) = error, path == WholeLog.path {
+            let isNew = published.withLock { published in
+                defer { published.remoteDamage = damage }
+                return published.remoteDamage != damage
+            }
+            if isNew { disk.observe(.objectLost(self, damage)) }
+            return Fault(error, of: name)
+        }
         let now = disk.clock.monotonic()
         let (checks, retries) = published.withLock { published in
-            published.hasCopies ? published.readFailures.note(in: path, at: now) : (false, false)
+            // The archive is a copy too.
+            let isInArchive = published.snapshot?.archive?.size ?? 0 > 0
+            guard published.hasCopies || isInArchive else { return (false, false) }
+            return published.readFailures.note(in: path, at: now)
         }
         if checks { shard.submit(.check(self, store: path)) }
         return retries ? repairFault : Fault(error, of: name)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import ArchiveCore
 package import CommitLog
 public import Faults
 internal import HostCore
@@ -39,15 +40,8 @@ extension Partition {
         case .last(let count):
             found.offset = try await offset(ofLast: count, in: snapshot, isolation: isolation)
         case .timestamp(let timestamp):
-            let record = try await disk.readers.run { () throws(Fault) in
-                do throws(LogError) {
-                    return try self.disk.lookupGate.run { sizeMax throws(LogError) in
-                        try snapshot.firstRecord(atOrAfter: timestamp, inflatedSizeMax: sizeMax)
-                            .map { FoundRecord(offset: $0.offset, timestamp: $0.timestamp) }
-                    }
-                } catch {
-                    throw self.readFault(for: error)
-                }
+            let record = try await inspect(snapshot) { log, sizeMax throws(LogError) in
+                try log.firstRecord(atOrAfter: timestamp, inflatedSizeMax: sizeMax)
             }
             if let record {
                 found.offset = record.offset
@@ -55,11 +49,6 @@ extension Partition {
             }
         }
         return found
-    }
-
-    private struct FoundRecord: Sendable {
-        var offset: Offset
-        var timestamp: Timestamp
     }
 
     /// The record with the highest timestamp, the first by offset among equals; `nil` without
@@ -81,16 +70,30 @@ extension Partition {
 
     /// Runs a query that decompresses batches; after a failure it runs again with the highest limit.
     package func inspect<Value: Sendable>(
-        _ body: @escaping @Sendable (LogSnapshot, _ inflatedSizeMax: Int) throws(LogError) -> Value
+        _ body: @escaping @Sendable (WholeLog, _ inflatedSizeMax: Int) throws(LogError) -> Value
     ) async throws(Fault) -> Value {
-        try await query { [gate = disk.lookupGate] snapshot throws(LogError) in
-            try gate.run { sizeMax throws(LogError) in try body(snapshot, sizeMax) }
+        try await inspect(snapshot(), body)
+    }
+
+    /// Runs such a query on a given snapshot.
+    package func inspect<Value: Sendable>(
+        _ snapshot: LogSnapshot,
+        _ body: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Value
+    ) async throws(Fault) -> Value {
+        try await query(snapshot) { [disk] log throws(LogError) in
+            // A turn at the gate of local lookups must not last as long as the bucket takes.
+            let gate = log.hasSource ? disk.remoteLookupGate : disk.lookupGate
+            return try gate.run { sizeMax throws(LogError) in
+                try body(log, sizeMax)
+            } againAfter: {
+                if case .unusable = $0 { false } else { true }
+            }
         }
     }
 
     /// The term of the batch that holds an offset; `nil` if no batch does, as at the end.
     public func term(at offset: Offset) async throws(Fault) -> Term? {
-        try await query { snapshot throws(LogError) in try snapshot.term(at: offset) }
+        try await query(snapshot()) { log throws(LogError) in try log.term(at: offset) }
     }
 
     /// The end offset of the records up to and including a term.
@@ -100,19 +103,6 @@ extension Partition {
     public func endOffset(
         ofTerm term: Term
     ) async throws(Fault) -> (term: Term, offset: Offset) {
-        try await query { snapshot throws(LogError) in try snapshot.endOffset(ofTerm: term) }
-    }
-
-    private func query<Value: Sendable>(
-        _ body: @escaping @Sendable (LogSnapshot) throws(LogError) -> Value
-    ) async throws(Fault) -> Value {
-        let snapshot = try snapshot()
-        return try await disk.readers.run { () throws(Fault) in
-            do throws(LogError) {
-                return try body(snapshot)
-            } catch {
-                throw self.readFault(for: error)
-            }
-        }
+        try await query(snapshot()) { log throws(LogError) in try log.endOffset(ofTerm: term) }
     }
 }

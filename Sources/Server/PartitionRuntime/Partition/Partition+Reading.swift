@@ -45,11 +45,14 @@ extension Partition {
     }
 
     /// Reads like ``read(from:bytesMax:mayBlock:into:)``, with markers and aborted batches.
+    ///
+    /// Returns `nil` for archived records even if it may block.
     package func readStored(
         from offset: Offset, bytesMax: Int, isolation: Isolation, mayBlock: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(Fault) -> FetchedBatches? {
         let snapshot = try snapshot().limited(to: isolation)
+        guard !snapshot.isArchived(offset) else { return nil }
         // At the end of the log there is nothing to wait for.
         if mayBlock || (snapshot.highWatermark...snapshot.uncommittedEnd).contains(offset) {
             return try read(snapshot, from: offset, bytesMax: bytesMax, into: memory)
@@ -108,7 +111,7 @@ extension Partition {
         }
         for step in 0..<21 {
             // A partition that cannot be read has no better answer.
-            guard let snapshot = try? snapshot(),
+            guard let snapshot = try? snapshot(), !snapshot.isArchived(next),
                 next < max(snapshot.markersEnd, snapshot.cleanOffset),
                 let found = try? await readOnce(
                     from: next, bytesMax: 16 << (10 + min(step, 6)), isolation: .committed,
@@ -153,6 +156,9 @@ extension Partition {
             return cached
         }
         let snapshot = try snapshot().limited(to: isolation)
+        if snapshot.isArchived(offset) {
+            return try await readArchived(snapshot, from: offset, bytesMax: bytesMax, into: memory)
+        }
         return try await disk.readers.run { () throws(Fault) in
             try self.read(snapshot, from: offset, bytesMax: bytesMax, into: memory)
         }

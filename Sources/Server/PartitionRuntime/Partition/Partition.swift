@@ -45,6 +45,7 @@ public final class Partition: Sendable {
         /// The offsets of the snapshot, which are read without copying it.
         private(set) var bounds: Range<Offset>?
         private(set) var lastStableOffset = Offset.zero
+        private(set) var localStart = Offset.zero
         var term = Term.zero
         /// The term in which this node leads the partition; `nil` if it does not.
         var leadingTerm: Term?
@@ -67,6 +68,8 @@ public final class Partition: Sendable {
         var state = PartitionState.online
         /// Damage that was found since the log was opened.
         var found: [Damage] = []
+        /// The last missing or damaged object that a read has met.
+        var remoteDamage: Damage?
         /// Whether other servers have replicas, from which damage is repaired.
         var hasCopies = false
         var readFailures = ReadFailures()
@@ -80,7 +83,7 @@ public final class Partition: Sendable {
 
         mutating func show(_ snapshot: consuming LogSnapshot) {
             bounds = snapshot.logStartOffset..<snapshot.highWatermark
-            lastStableOffset = snapshot.lastStableOffset
+            (lastStableOffset, localStart) = (snapshot.lastStableOffset, snapshot.localStart)
             self.snapshot = consume snapshot
         }
 
@@ -530,7 +533,7 @@ public final class Partition: Sendable {
     /// The partition's bounds, size and state.
     public func describe() async -> PartitionDescription {
         published.withLock { published in
-            PartitionDescription(
+            var description = PartitionDescription(
                 number: number, logStartOffset: published.snapshot?.logStartOffset ?? .zero,
                 highWatermark: published.snapshot?.highWatermark ?? .zero,
                 sizeBytes: published.snapshot?.size ?? 0,
@@ -538,6 +541,11 @@ public final class Partition: Sendable {
                 state: published.state.rawValue,
                 damaged: ((published.snapshot?.damages ?? []) + published.found).map(\.offsets),
                 cleanOffset: published.snapshot?.cleanOffset ?? .zero)
+            if let damage = published.retainedRemoteDamage {
+                description.damaged.insert(damage.offsets, at: 0)
+            }
+            description.tiers = published.snapshot.flatMap(PartitionDescription.Tiers.init)
+            return description
         }
     }
 

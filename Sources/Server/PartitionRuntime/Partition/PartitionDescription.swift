@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CommitLog
 public import Records
 
 /// A partition as users see it.
@@ -15,6 +16,34 @@ public struct PartitionDescription: Sendable, Equatable {
     public var damaged: [Range<Int64>]
     /// The offset below which compaction has left one record for each key; 0 if it has not run.
     public var cleanOffset: Offset
+    /// `nil` if nothing of the partition was ever uploaded.
+    package var tiers: Tiers?
+
+    /// The division of a partition between a replica's disk and the bucket.
+    package struct Tiers: Sendable, Equatable {
+        /// The first offset on the disk.
+        package var localStart: Offset
+        /// The offset after the records that can be read from the bucket; at most the log start without any.
+        package var tieredEnd: Offset
+        /// The offset after all uploaded records, those for restore points included.
+        package var uploadedEnd: Offset
+        /// The bytes of the partition's current objects.
+        package var remoteBytes: UInt64
+
+        package init(
+            localStart: Offset, tieredEnd: Offset, uploadedEnd: Offset, remoteBytes: UInt64
+        ) {
+            (self.localStart, self.tieredEnd) = (localStart, tieredEnd)
+            (self.uploadedEnd, self.remoteBytes) = (uploadedEnd, remoteBytes)
+        }
+
+        init?(_ snapshot: LogSnapshot) {
+            guard let archive = snapshot.archive else { return nil }
+            self.init(
+                localStart: snapshot.localStart, tieredEnd: archive.end.offset,
+                uploadedEnd: archive.tailEnd.offset, remoteBytes: archive.size + archive.tailSize)
+        }
+    }
 
     package init(
         number: Int, logStartOffset: Offset, highWatermark: Offset, sizeBytes: UInt64,

@@ -134,9 +134,11 @@ final class LogShard: Sendable {
         if !(first ?? self).submit(.issuePermit(to: self)) { submit(.permit(.withheld)) }
     }
 
-    /// Does slow work on a sync thread, and queues the command that it returns.
-    func runInBackground(_ work: @escaping @Sendable () -> LogThread.Command) {
-        let isTaken = disk.syncers.submit { [queue] in queue.push(work()) }
+    /// Does slow work on a sync thread or in another pool, and queues the command that it returns.
+    func runInBackground(
+        in pool: JobPool? = nil, _ work: @escaping @Sendable () -> LogThread.Command
+    ) {
+        let isTaken = (pool ?? disk.syncers).submit { [queue] in queue.push(work()) }
         precondition(isTaken, "the pools of a disk outlive its log threads")
     }
 

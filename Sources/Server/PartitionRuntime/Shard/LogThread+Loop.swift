@@ -5,6 +5,7 @@ internal import Faults
 internal import HostCore
 internal import Meters
 internal import Replication
+internal import Threading
 
 // Performs the outputs of the loop.
 extension LogThread {
@@ -57,7 +58,8 @@ extension LogThread {
     }
 
     private func run(_ job: ShardJob, for partition: Partition?) {
-        shard.runInBackground { [disk] in
+        let pool = if case .upload = job { disk.remote?.uploaders } else { disk.syncers }
+        shard.runInBackground(in: pool) { [disk] in
             let ended = job.run(
                 in: disk.directory, now: disk.clock.now, seed: .random(in: .min ... .max))
             guard case .removed(let error?) = ended.outcome else { return .jobEnded(ended) }
@@ -88,6 +90,7 @@ extension LogThread {
             disk.meters.countCleaning(read: read, written: written)
         case .cleaning(.finished(let offset)):
             disk.observe(.compacted(partition, cleanOffset: offset))
+        case .archive(let event): disk.observe(.archive(partition, event))
         case .cleaning(.failed(let error)):
             disk.meters.countFailedPass()
             disk.observe(.compactionFailed(partition, error))

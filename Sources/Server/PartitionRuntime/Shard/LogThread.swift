@@ -159,7 +159,7 @@ struct LogThread {
         case .rebuildIndex(let partition, let segment):
             rebuildIndex(of: partition, segment: segment)
         case .check(let partition, let path):
-            if log(of: partition) != nil { host.repairs.suspect(partition.group, store: path) }
+            if log(of: partition) != nil { host.suspect(partition.group, store: path) }
         case .adopt(let handover): loop.adopt(handover.log)
         case .issuePermit(let applicant): loop.issuePermit { applicant.submit(.permit($0)) }
         case .permit(let permit): loop.receive(permit)
@@ -218,7 +218,11 @@ struct LogThread {
         let now = node.now.milliseconds
         guard now >= nextDiskCheck else { return }
         nextDiskCheck = now + 1000
-        if chores != nil { disk.checkSpace() }
+        if chores != nil {
+            disk.checkSpace()
+            disk.remote?.fetches.advance()
+        }
+        host.archiver.isShortOfSpace = disk.state != .ok
         wal.look()
         noteDisk()
         let active = loop.tend()

@@ -61,7 +61,7 @@ extension Log {
     /// Takes the extent that the owner has recorded before the log was opened.
     package func resumeCleaning(from recorded: PurgeExtent) throws(LogError) {
         noteCleaning(horizon: recorded.horizon, highest: .zero)
-        cleaning.isOutdated = recorded.exceeds(max(cleanOffset, logStartOffset), end: nextOffset)
+        cleaning.isOutdated = recorded.exceeds(max(cleanOffset, localStart), end: nextOffset)
         let isUnlisted = cleaning.cleanOffset == .zero && closed.contains(where: \.isCleaned)
         guard cleaning.isOutdated || isUnlisted else { return }
         // An older store may have aborted records that the snapshot of the producers has forgotten,
@@ -108,7 +108,7 @@ extension Log {
 
     func loadCleaningState() throws(LogError) {
         // Retention removes stores in any order, so those before the log start may be of any age.
-        let headers = closed.indices.filter { header(after: $0).baseOffset > logStartOffset }
+        let headers = closed.indices.filter { header(after: $0).baseOffset > localStart }
             .map { closed[$0].header }
         let found = try onDisk { () throws(FileError) in
             try CleaningState.read(in: directory, describing: headers, on: fileSystem)
@@ -122,6 +122,8 @@ extension Log {
         // A segment that retention has dropped would come back uncleaned after a crash.
         settings.compaction != nil && settings.commitRule == .byCaller && state == .open
             && regions.isEmpty && removable.allSatisfy { $0.end <= durableLogStart }
+            // A purged tombstone would revive the values in the archive.
+            && !hasArchivedRecords
     }
 
     /// Closes the active segment if another replica has cleaned into it, and asks for the checkpoint

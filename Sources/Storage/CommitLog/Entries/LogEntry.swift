@@ -91,7 +91,8 @@ public struct LogEntry: Sendable {
         self.payload = payload
     }
 
-    /// Creates a control entry: a no-op, a configuration, a log start or the beginning of a transaction.
+    /// Creates a control entry: a no-op, a configuration, a log start, a state or the beginning of a
+    /// transaction.
     public init(
         _ kind: FrameHeader.Kind, term: Term, baseOffset: Offset, payload: [UInt8] = []
     ) {
@@ -162,6 +163,7 @@ public struct LogEntry: Sendable {
             throw .implausible
         }
         if kind == .begin, TransactionIdentity(payload: payload.array) == nil { throw .implausible }
+        if kind == .state, !StateEntry.isValid(payload.array, at: baseOffset) { throw .implausible }
         guard kind == .batch else { return }
         let header = unsafe BatchHeader(reading: payload.bytes)
         guard Int(header.lastOffsetDelta) + 1 == recordCount, header.maxTimestamp == maxTimestamp

@@ -97,6 +97,40 @@ public final class FetchedBatches: @unchecked Sendable {
             uncommittedEnd: uncommittedEnd, aborted: aborted)
     }
 
+    /// The leading batches as the result of a read from another snapshot, in the caller's memory.
+    ///
+    /// - Returns: No batches if the source has no memory.
+    package func copied(
+        from offset: Offset, bytesMax: Int, of snapshot: LogSnapshot,
+        into source: BatchMemory.Source
+    ) -> FetchedBatches {
+        var (kept, size) = (ArraySlice<Range<Int>>(), 0)
+        for (number, slice) in slices.enumerated() {
+            guard header(slice).endOffset <= snapshot.highWatermark,
+                kept.isEmpty || size + slice.count <= bytesMax
+            else { break }
+            (kept, size) = (slices[...number], size + slice.count)
+        }
+        let copy = kept.isEmpty ? BatchMemory.refused : source(size)
+        guard let last = kept.last, unsafe copy.bytes.count >= size else {
+            return FetchedBatches(
+                memory: copy, slices: [], nextOffset: slices.isEmpty ? nextOffset : offset,
+                of: snapshot)
+        }
+        var end = 0
+        let places = kept.map { slice in
+            let place = end..<(end + slice.count)
+            unsafe UnsafeMutableRawBufferPointer(rebasing: copy.bytes[place])
+                .copyMemory(from: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))
+            end = place.upperBound
+            return place
+        }
+        return FetchedBatches(
+            memory: copy, slices: places, nextOffset: header(last).endOffset,
+            logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark,
+            uncommittedEnd: snapshot.uncommittedEnd, aborted: aborted)
+    }
+
     /// The header of the batch in one of the ``slices``.
     package func header(_ slice: Range<Int>) -> BatchHeader {
         unsafe BatchHeader(reading: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))

@@ -69,6 +69,7 @@ extension Log {
             switch entry.kind {
             case .configuration: termHistory.noteConfiguration(entry.payload.array, at: index)
             case .start: noteStart(entry, at: index)
+            case .state: noteState(entry.payload.array, at: index)
             default: break
             }
             index = index.advanced(by: entry.span)
@@ -103,7 +104,7 @@ extension Log {
         settleTransactions()
         if let start = pendingStarts.first, start.index <= index { applyStarts() }
         // Segments are removed only after their last entry is committed.
-        if let first = closed.first, first.baseOffset < logStartOffset { collectRemovable() }
+        if let first = closed.first, first.baseOffset < localStart { collectRemovable() }
     }
 
     /// The extent that is committed and durable on this disk: it is never truncated.

@@ -169,7 +169,7 @@ extension Log {
             throw .failed(error)
         }
         try sync()
-        if vouched.index == lastIndex, vouched.start == logStartOffset,
+        if vouched.index == lastIndex, vouched.start == localStart,
             bytesSinceCheckpoint <= Self.scanMax
         {
             state = .closed
@@ -321,7 +321,7 @@ extension Log {
             sequence: checkpointSequence, group: group, isClean: isClean,
             hasProducers: hasProducers, termHistoryChecksum: termHistoryChecksum(),
             term: term,
-            logStartOffset: logStartOffset, segment: active.baseOffset, position: active.size,
+            logStartOffset: localStart, segment: active.baseOffset, position: active.size,
             nextIndex: nextIndex, nextOffset: nextOffset,
             maxTimestamp: active.builder.maxTimestampOrNone)
     }

@@ -58,6 +58,7 @@ extension Log {
         checkpointIsDue = true
         do throws(LogError) {
             if termHistory.truncate(after: index) { termHistory = try recoverTermHistory() }
+            resumeArchive()
             if changesProducers { try recoverProducers(withTransactions: false) }
             if wasDamaged { settleTransactions() }
         } catch {
@@ -136,7 +137,7 @@ extension Log {
         let checkpoint = Checkpoint(
             sequence: checkpointSequence, group: group, isClean: false,
             hasProducers: hasProducers || lastCheckpoint?.hasProducers ?? false, term: term,
-            logStartOffset: logStartOffset, segment: header.baseOffset,
+            logStartOffset: localStart, segment: header.baseOffset,
             position: UInt64(StoreHeader.size), nextIndex: header.baseIndex,
             nextOffset: header.baseOffset, maxTimestamp: .none)
         do throws(FileError) {

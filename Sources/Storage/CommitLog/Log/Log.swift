@@ -52,8 +52,12 @@ public final class Log {
     public internal(set) var nextIndex: LogIndex
     /// The term that appended batches get.
     public internal(set) var term: Term
-    /// The first offset that has not been deleted.
-    public internal(set) var logStartOffset: Offset
+    /// The first offset that is read from the files here; checkpoints record it.
+    ///
+    /// It is the ``logStartOffset`` unless older records are in an archive.
+    package internal(set) var localStart: Offset
+    /// The last two entries with the state of the archive, ascending.
+    var archiveEntries: [ArchiveEntry] = []
     /// The offset after the last committed record.
     public internal(set) var highWatermark: Offset
     /// The last committed entry; maintained only for a replica's log.
@@ -197,11 +201,11 @@ public final class Log {
         vouchedIndex = result.vouchedIndex(needsSync)
         bytesSinceCheckpoint = result.report.scannedBytes
         checkpointSequence = result.checkpointSequence
-        logStartOffset = max(result.logStartOffset, termHistory.committedStart)
+        localStart = max(result.logStartOffset, termHistory.committedStart)
         lastCheckpoint = result.checkpoint
         highWatermark = result.durableOffset
 
-        let staleCount = result.countBelowHoles(in: segments, logStart: logStartOffset, settings)
+        let staleCount = result.countBelowHoles(in: segments, logStart: localStart, settings)
         (producers, transactions) = try ProducerRecovery(
             directory: directory, group: group, fileSystem: fileSystem,
             segments: Array(segments[staleCount...]),
@@ -243,9 +247,9 @@ public final class Log {
             if state == .open, checkpointIsDue { try syncNow() }
             (syncedIndex, flushedIndex) = (lastIndex, lastIndex)
             syncedOffset = nextOffset
-            highWatermark = max(highWatermark, min(logStartOffset, nextOffset))
+            highWatermark = max(highWatermark, min(localStart, nextOffset))
         }
-        logStartOffset = min(logStartOffset, highWatermark)
+        localStart = min(localStart, highWatermark)
     }
 
     /// Sets the commit index to the highest entry that is certainly committed: deleted and cleaned
@@ -258,14 +262,15 @@ public final class Log {
         let cleaned = closed.last(where: \.isCleaned)?.header.cleaned?.nextIndex ?? firstIndex
         let known = max(min(max(hint, cleaned.previous), lastIndex), try lastIndexBelowLogStart())
         (commitIndex, highWatermark) = try boundary(at: max(firstIndex.previous, known))
+        resumeArchive()
         if state == .open { resumeStarts() }
     }
 
     /// The entry with the last record below the log start offset, which was committed when that
     /// offset was set; with ``LogSettings/startsAtCommittedRecord``, that of the record there.
     private func lastIndexBelowLogStart() throws(LogError) -> LogIndex {
-        let includesFirst = settings.startsAtCommittedRecord && logStartOffset > .zero
-        let end = logStartOffset.rawValue + (includesFirst ? 1 : 0)
+        let includesFirst = settings.startsAtCommittedRecord && localStart > .zero
+        let end = localStart.rawValue + (includesFirst ? 1 : 0)
         let offset = Offset(min(end, nextOffset.rawValue) - 1)
         let snapshot = snapshot
         guard offset >= snapshot.segment(0).baseOffset else { return .zero }
@@ -279,15 +284,28 @@ public final class Log {
         return index
     }
 
+    /// The first offset that has not been deleted.
+    public var logStartOffset: Offset {
+        guard let archive = readableArchive?.state else { return localStart }
+        let start = archiveEntries.reduce(max(agreedStart, termHistory.committedStart)) {
+            max($0, $1.state.start)
+        }
+        return start < archive.end.offset ? min(start, localStart) : localStart
+    }
+
     /// The index of the last entry.
     public var lastIndex: LogIndex { LogIndex(nextIndex.rawValue - 1) }
 
     /// A view of the log for readers on any thread; cheap to create.
     public var snapshot: LogSnapshot {
-        LogSnapshot(
-            logStartOffset: logStartOffset, highWatermark: highWatermark,
+        let start = logStartOffset
+        return LogSnapshot(
+            logStartOffset: start, localStart: localStart, archiveEntry: readableArchive,
+            highWatermark: highWatermark,
             lastStableOffset: lastStableOffset,
-            uncommittedEnd: highWatermark, markersEnd: transactions.markersEnd,
+            uncommittedEnd: highWatermark,
+            // The table has forgotten the markers of evicted segments.
+            markersEnd: max(transactions.markersEnd, start < localStart ? localStart : .zero),
             aborted: transactions.aborted,
             damages: damages, size: size, cleanOffset: cleaning.cleanOffset, closed: closed,
             active: active.view(in: directory, on: fileSystem, isClosed: false))
@@ -345,7 +363,8 @@ public final class Log {
 
     /// Checks the invariants that hold between any two calls.
     public func checkInvariants() {
-        precondition(logStartOffset <= highWatermark, "log start behind the high watermark")
+        precondition(localStart <= highWatermark, "log start behind the high watermark")
+        precondition(logStartOffset <= localStart, "the local start lies before the log start")
         precondition(highWatermark <= nextOffset, "high watermark behind the end")
         precondition(syncedIndex < nextIndex, "synced beyond the end")
         precondition(flushedIndex <= syncedIndex, "flushed, but not durable")

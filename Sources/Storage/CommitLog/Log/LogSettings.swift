@@ -35,6 +35,8 @@ public struct LogSettings: Sendable, Equatable {
     public var retentionSize: UInt64?
     /// The settings of compaction, which only a replica's log has; `nil` for none.
     package var compaction: CompactionSettings?
+    /// The use of object storage, which only a replica's log has.
+    package var archive = ArchiveSettings()
     /// Whether the log replaces the records' timestamps with the time of the append.
     public var stampsAppendTime = false
     /// The number of bytes between index entries: 1 KiB to 1 MiB.

@@ -13,7 +13,7 @@ extension LogSnapshot {
     ///
     /// Blocks on the disk.
     public func term(at offset: Offset) throws(LogError) -> Term? {
-        guard offset >= logStartOffset, offset < highWatermark else { return nil }
+        guard offset >= localStart, offset < highWatermark else { return nil }
         let segment = segment(segmentNumber(of: offset))
         let place = try onDisk { () throws(FileError) in
             try segment.place(of: max(offset, segment.baseOffset))
@@ -45,6 +45,9 @@ extension LogSnapshot {
         }
         return (term, logStartOffset)
     }
+
+    /// The term of the first batch in the files; `nil` if they have none.
+    package func firstLocalTerm() throws(LogError) -> Term? { try firstTerm(from: 0) }
 
     /// The term of the first batch in a segment or, if it has none, in the segments after it.
     private func firstTerm(from number: Int) throws(LogError) -> Term? {

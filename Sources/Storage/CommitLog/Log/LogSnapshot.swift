@@ -11,6 +11,9 @@ public import Records
 public struct LogSnapshot: Sendable {
     /// The first offset that has not been deleted.
     public let logStartOffset: Offset
+    /// The first offset that is read from the files; earlier ones are in the ``archive``.
+    package let localStart: Offset
+    let archiveEntry: ArchiveEntry?
     /// The offset after the last committed record; reads end here.
     public private(set) var highWatermark: Offset
     /// The offset before which all transactions have ended.
@@ -29,6 +32,14 @@ public struct LogSnapshot: Sendable {
     public let cleanOffset: Offset
     let closed: [Segment]
     let active: Segment
+
+    /// The state of the log's archive, if it has one.
+    package var archive: ArchiveState? { archiveEntry?.state }
+
+    /// Whether the record at an offset is retained, and only in the archive.
+    package func isArchived(_ offset: Offset) -> Bool {
+        offset < localStart && offset >= logStartOffset
+    }
 
     /// The number of segments.
     public var segmentCount: Int { closed.count + 1 }
@@ -64,6 +75,10 @@ public struct LogSnapshot: Sendable {
             throw .offsetOutOfRange(
                 offset, valid: logStartOffset.rawValue..<highWatermark.rawValue)
         }
+        guard offset >= localStart else {
+            throw .unusable(
+                path: active.directory, reason: "has offset \(offset) only in object storage")
+        }
         try requireIntact(from: offset, to: offset.advanced(by: 1))
         var damagedIndex: Offset?
         var number = segmentNumber(of: offset)
@@ -86,10 +101,13 @@ public struct LogSnapshot: Sendable {
             number += 1
         }
         try requireIntact(from: offset, to: highWatermark)
-        let nothing = FetchedBatches(
-            memory: BatchMemory.heap(0), slices: [],
-            nextOffset: max(offset, highWatermark), of: self)
-        return ReadResult(batches: nothing, damagedIndex: damagedIndex)
+        return ReadResult(
+            batches: nothing(at: max(offset, highWatermark)), damagedIndex: damagedIndex)
+    }
+
+    /// The result of a read without batches, after which the next one begins at an offset.
+    package func nothing(at offset: Offset) -> FetchedBatches {
+        FetchedBatches(memory: BatchMemory.heap(0), slices: [], nextOffset: offset, of: self)
     }
 
     /// Throws if offsets are lost, so that no read passes over them as if compaction had removed them.
@@ -110,7 +128,7 @@ public struct LogSnapshot: Sendable {
         from offset: Offset, bytesMax: Int, verifying: Bool,
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(LogError) -> FetchedBatches? {
-        guard offset >= max(logStartOffset, active.baseOffset), offset < highWatermark,
+        guard offset >= max(localStart, active.baseOffset), offset < highWatermark,
             damages.isEmpty, let index = active.sparseIndex
         else { return nil }
         let delta = offset.rawValue - active.baseOffset.rawValue

@@ -30,7 +30,7 @@ extension Log {
 
     /// Whether an entry waits that other replicas may have removed already.
     package var hasDamageBeforeStart: Bool {
-        logStartOffset > .zero && regions.contains { $0.offset <= logStartOffset }
+        localStart > .zero && regions.contains { $0.offset <= localStart }
     }
 
     /// The paths of the stores, ascending.

@@ -139,6 +139,7 @@ extension Log {
         }
         guard !region.isLate, !awaitsRewrite else { return }
         termHistory = try recoverTermHistory()
+        resumeArchive()
         resumeStarts()
         try recoverProducers(withTransactions: true)
         checkpointIsDue = true
@@ -293,12 +294,12 @@ extension Log {
             lastCheckpoint
             ?? Checkpoint(
                 sequence: 0, group: group, isClean: false, hasProducers: true, term: .zero,
-                logStartOffset: logStartOffset, segment: segments[0].baseOffset,
+                logStartOffset: localStart, segment: segments[0].baseOffset,
                 position: UInt64(StoreHeader.size), nextIndex: firstIndex,
                 nextOffset: segments[0].baseOffset, maxTimestamp: .none)
         checkpoint.sequence = checkpointSequence
         checkpoint.isClean = false
-        checkpoint.logStartOffset = max(logStartOffset, checkpoint.logStartOffset)
+        checkpoint.logStartOffset = max(localStart, checkpoint.logStartOffset)
         return checkpoint
     }
 }

@@ -458,7 +458,7 @@ struct LogRecovery {
         _ frame: FrameHeader, at position: UInt64, _ scanner: StoreScanner
     ) throws(FileError) -> (index: LogIndex, offset: Offset) {
         switch frame.kind {
-        case .batch, .noOp, .configuration, .start, .skip, .begin:
+        case .batch, .noOp, .configuration, .start, .skip, .begin, .state:
             return (frame.nextIndex, frame.endOffset)
         case .mark, .head: return (frame.index.next, frame.baseOffset)
         case .gap:

@@ -19,6 +19,16 @@ extension Log {
     public func reset(
         after index: LogIndex, term: Term, offset: Offset, configuration: [UInt8], now: Timestamp
     ) throws(LogError) {
+        try reset(
+            after: index, term: term, offset: offset, configuration: configuration, states: [],
+            now: now)
+    }
+
+    /// Resets the log, with the ``snapshotStates`` of the leader's.
+    package func reset(
+        after index: LogIndex, term: Term, offset: Offset, configuration: [UInt8],
+        states: [[UInt8]], now: Timestamp
+    ) throws(LogError) {
         requireCaller()
         // A log that is read-only because of damage can be reset too.
         if state != .readOnly { try requireWritable() }
@@ -29,7 +39,8 @@ extension Log {
                 group: group, salt: salts.next(), baseOffset: offset, baseIndex: index.next,
                 previous: nil, created: now),
             termHistory: TermHistory(
-                after: index, term: term, offset: offset, configuration: configuration),
+                after: index, term: term, offset: offset, configuration: configuration,
+                states: states),
             checkpointSequence: checkpointSequence + 1)
         do throws(FileError) {
             try LogReset.stage(content, in: directory, on: fileSystem)
@@ -76,6 +87,7 @@ extension Log {
         state = .open
         forgetClosedSize()
         termHistory = content.termHistory
+        resumeArchive()
         termHistoryFile = nil
         let checksum = termHistoryChecksum()
         termHistoryFile?.isWritten = true
@@ -90,7 +102,7 @@ extension Log {
         nextOffset = header.baseOffset
         commitIndex = lastIndex
         highWatermark = header.baseOffset
-        logStartOffset = header.baseOffset
+        localStart = header.baseOffset
         durableLogStart = header.baseOffset
         tail = UncommittedTail(firstIndex: nextIndex)
         pendingStarts = []

@@ -45,20 +45,30 @@ extension Log {
         guard state == .open, !awaitsRewrite else { return logStartOffset }
         var start = logStartOffset
         var kept = size
-        for (number, segment) in closed.enumerated() {
+        if let archive, start < archive.end.offset {
+            guard settings.archive.mode != .deleting else { return archive.end.offset }
+            kept = size(from: archive.end.offset)
+            let expired = archive.expiredEnd(
+                by: settings, now: countsAge ? now : nil, besides: kept,
+                upTo: first.flatMap(baseOffset(ofSegmentWith:)))
+            start = max(start, expired)
+            guard start == archive.end.offset else { return start }
+        }
+        let archived = archive?.end.offset ?? .zero
+        for number in closed.indices {
             let end = number + 1 < closed.count ? closed[number + 1].baseOffset : active.baseOffset
             guard end <= highWatermark, isCommitted(number) else { break }
             if let first, nextBaseIndex(number) > first { break }
+            guard end > archived else { continue }
             var isExpired = false
             if countsAge, let age = settings.retentionAge {
                 isExpired = now.milliseconds(since: newestTime(of: number, now)) > age
             }
-            if let limit = settings.retentionSize, kept >= segment.size + limit {
-                isExpired = true
-            }
+            let size = size(of: number, from: archived)
+            if let limit = settings.retentionSize, kept >= size + limit { isExpired = true }
             guard isExpired else { break }
-            kept -= segment.size
-            start = end
+            kept -= size
+            start = max(start, end)
         }
         return max(start, logStartOffset)
     }
@@ -69,9 +79,8 @@ extension Log {
     /// with each check. Without a usable timestamp the segment's creation time counts; the records'
     /// retention time then begins when the segment is closed.
     func activeSegmentIsExpired(_ now: Timestamp) -> Bool {
-        guard let age = settings.retentionAge, logStartOffset >= active.baseOffset else {
-            return false
-        }
+        let age = isTiering ? settings.archive.localAge : settings.retentionAge
+        guard let age, localStart >= active.baseOffset else { return false }
         let stated = active.builder.maxTimestampOrNone
         let newest = stated == .none || stated > now ? active.header.created : stated
         return now.milliseconds(since: newest) > age
@@ -96,23 +105,25 @@ extension Log {
         return now
     }
 
-    /// Raises the log start offset, at most to the high watermark.
+    /// Raises the local start, at most to the high watermark.
+    ///
+    /// Without archived records, this deletes the records before it.
     package func moveLogStart(to offset: Offset) {
-        guard offset > logStartOffset else { return }
+        guard offset > localStart else { return }
         precondition(offset <= highWatermark, "log start beyond the high watermark")
-        logStartOffset = offset
+        localStart = offset
         checkpointIsDue = true
         collectRemovable()
     }
 
-    /// Moves the segments below the log start offset from ``closed`` to ``removable``.
+    /// Moves the segments below the local start from ``closed`` to ``removable``.
     func collectRemovable() {
         // Repairing damaged entries requires the last checkpoint and the segments it refers to.
         guard !awaitsRewrite else { return }
         var count = 0
         while count < closed.count {
             let end = count + 1 < closed.count ? closed[count + 1].baseOffset : active.baseOffset
-            guard end <= logStartOffset, isCommitted(count) else { break }
+            guard end <= localStart, isCommitted(count) else { break }
             // New replicas learn an open transaction's ticket from its first entry.
             if let first = transactions.entries.first, first.index < nextBaseIndex(count) { break }
             removable.append(RemovableSegment(segment: closed[count], end: end))
@@ -134,7 +145,7 @@ extension Log {
     }
 
     /// The index of the first entry after a closed segment.
-    private func nextBaseIndex(_ number: Int) -> LogIndex { header(after: number).baseIndex }
+    func nextBaseIndex(_ number: Int) -> LogIndex { header(after: number).baseIndex }
 
     /// The header of the segment that follows a closed one.
     func header(after number: Int) -> StoreHeader {

@@ -59,11 +59,13 @@ public struct FrameHeader: Sendable, Equatable {
         case skip = 8
         /// The beginning of a transaction in this log. Has an index and no offset.
         case begin = 9
+        /// The state of a feature that all replicas agree on. Has an index and no offset.
+        case state = 10
 
         /// Whether a frame of this kind is an entry and has an index.
         public var isEntry: Bool {
             switch self {
-            case .batch, .gap, .noOp, .configuration, .start, .skip, .begin: true
+            case .batch, .gap, .noOp, .configuration, .start, .skip, .begin, .state: true
             case .mark, .head: false
             }
         }
@@ -71,7 +73,7 @@ public struct FrameHeader: Sendable, Equatable {
         /// Whether frames of this kind are entries without records that a leader creates.
         var isControlEntry: Bool {
             switch self {
-            case .noOp, .configuration, .start, .begin: true
+            case .noOp, .configuration, .start, .begin, .state: true
             case .batch, .mark, .gap, .head, .skip: false
             }
         }
@@ -236,6 +238,8 @@ public struct FrameHeader: Sendable, Equatable {
             payloadLength == StartPayload.size && recordCount == 0 && durableIndex < index
         case .begin:
             payloadLength <= TransactionIdentity.sizeMax && recordCount == 0 && durableIndex < index
+        case .state:
+            StateEntry.sizes.contains(payloadLength) && recordCount == 0 && durableIndex < index
         case .head:
             payloadLength <= TermHistory.sizeMax && recordCount == 0 && durableIndex <= index
         }

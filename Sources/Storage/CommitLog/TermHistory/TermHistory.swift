@@ -82,12 +82,18 @@ public struct TermHistory: Sendable, Equatable {
     ///
     /// The first of two is committed, since only then a leader appends another one.
     public private(set) var starts: [StartEntry] = []
+    /// The last two states of each tag, ascending; the first of two is committed.
+    private(set) var states: [StateEntry] = []
 
     /// The term history of an empty log.
     public init() {}
 
     /// The term history of a log that begins after a snapshot.
-    init(after index: LogIndex, term: Term, offset: Offset, configuration: [UInt8]) {
+    init(
+        after index: LogIndex, term: Term, offset: Offset, configuration: [UInt8],
+        states: [[UInt8]] = []
+    ) {
+        for payload in states { noteState(StateEntry(index: index, payload: payload)) }
         if term > .zero { terms = [TermStart(term: term, index: index, offset: offset)] }
         if !configuration.isEmpty {
             configurations = [ConfigurationEntry(index: index, payload: configuration)]
@@ -126,6 +132,14 @@ public struct TermHistory: Sendable, Equatable {
         starts.append(entry)
     }
 
+    /// Records a state, unless a snapshot has brought a later version.
+    mutating func noteState(_ entry: StateEntry) {
+        let earlier = states.indices.filter { states[$0].tag == entry.tag }
+        if let last = earlier.last, entry.precedes(states[last]) { return }
+        if earlier.count == 2 { states.remove(at: earlier[0]) }
+        states.append(entry)
+    }
+
     /// The highest log start offset that is certainly committed, as far as these entries tell.
     var committedStart: Offset { starts.count == 2 ? starts[0].offset : .zero }
 
@@ -137,6 +151,7 @@ public struct TermHistory: Sendable, Equatable {
         let count = configurations.count
         while let last = configurations.last, last.index > index { configurations.removeLast() }
         while let last = starts.last, last.index > index { starts.removeLast() }
+        states.removeAll { $0.index > index }
         return configurations.count < count
     }
 
@@ -158,6 +173,7 @@ public struct TermHistory: Sendable, Equatable {
         precondition(
             starts.last.map { $0.index < nextIndex && $0.offset <= nextOffset } ?? true,
             "a log start behind the end")
+        precondition(states.allSatisfy { $0.index < nextIndex }, "a state behind the end")
     }
 }
 
@@ -168,13 +184,14 @@ extension TermHistory {
     /// Histories without log starts have version 1, which earlier releases can read.
     private static let versionValue: UInt32 = 1
     private static let versionWithStarts: UInt32 = 2
+    private static let versionWithStates: UInt32 = 3
     private static let headerSize = 16
     private static let termSize = 24
     private static let startSize = 16
     /// The maximum size of an encoded term history in bytes.
     static let sizeMax =
         headerSize + termsMax * termSize + configurationsMax * (12 + payloadSizeMax)
-        + 4 + 2 * startSize
+        + 4 + 2 * startSize + 4 + StateEntry.countMax * (10 + StateEntry.sizes.upperBound)
 
     /// The payload of a segment's first frame and the content of the file `lineage`.
     ///
@@ -183,20 +200,24 @@ extension TermHistory {
     /// ```
     ///  at size field                                then for each term    for each configuration
     ///   0   4  magic "CWLN"                          8  term               8  index
-    ///   4   4  version = 1 or 2                      8  first index        4  length
+    ///   4   4  version = 1 to 3                      8  first index        4  length
     ///   8   4  number of terms, at most 1,024        8  first offset       …  payload
     ///  12   4  number of configurations, at most 64
     ///  16   …  terms, then configurations
     /// ```
     ///
     /// Version 2 ends with the log starts: their number, 1 or 2, in 4 bytes, and for each one 8 bytes of
-    /// index and 8 of offset. It is written only if there are any.
+    /// index and 8 of offset. It is written only if there are any. Version 3 may have none, and ends with
+    /// the states: their number in 4 bytes, and for each 8 bytes of index, 2 of length, and the payload.
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         let payloads = configurations.reduce(0) { $0 + 12 + $1.payload.count }
         bytes.reserveCapacity(Self.headerSize + terms.count * Self.termSize + payloads + 4)
         bytes.appendBigEndian(Self.magicValue)
-        bytes.appendBigEndian(starts.isEmpty ? Self.versionValue : Self.versionWithStarts)
+        let version =
+            !states.isEmpty
+            ? Self.versionWithStates : starts.isEmpty ? Self.versionValue : Self.versionWithStarts
+        bytes.appendBigEndian(version)
         bytes.appendBigEndian(UInt32(terms.count))
         bytes.appendBigEndian(UInt32(configurations.count))
         for start in terms {
@@ -209,11 +230,13 @@ extension TermHistory {
             bytes.appendBigEndian(UInt32(entry.payload.count))
             bytes.append(contentsOf: entry.payload)
         }
-        if !starts.isEmpty { bytes.appendBigEndian(UInt32(starts.count)) }
+        if version >= Self.versionWithStarts { bytes.appendBigEndian(UInt32(starts.count)) }
         for start in starts {
             bytes.appendBigEndian(start.index.rawValue)
             bytes.appendBigEndian(start.offset.rawValue)
         }
+        if !states.isEmpty { bytes.appendBigEndian(UInt32(states.count)) }
+        for state in states { state.append(to: &bytes) }
         return bytes
     }
 
@@ -230,9 +253,7 @@ extension TermHistory {
             unsafe raw.bigEndian(at: 0, as: UInt32.self) == Self.magicValue
         else { return false }
         let version = unsafe raw.bigEndian(at: 4, as: UInt32.self)
-        guard version == Self.versionValue || version == Self.versionWithStarts else {
-            return false
-        }
+        guard (Self.versionValue...Self.versionWithStates).contains(version) else { return false }
         let termCount = unsafe Int(raw.bigEndian(at: 8, as: UInt32.self))
         let configurationCount = unsafe Int(raw.bigEndian(at: 12, as: UInt32.self))
         guard termCount <= Self.termsMax, configurationCount <= Self.configurationsMax,
@@ -264,25 +285,29 @@ extension TermHistory {
             configurations.append(ConfigurationEntry(index: index, payload: payload))
             place += length
         }
-        guard version == Self.versionWithStarts else { return place == raw.count }
-        return unsafe decodeStarts(UnsafeRawBufferPointer(rebasing: raw[place...]))
-    }
-
-    private mutating func decodeStarts(_ raw: UnsafeRawBufferPointer) -> Bool {
-        guard raw.count >= 4 else { return false }
-        let count = unsafe Int(raw.bigEndian(at: 0, as: UInt32.self))
-        guard count == 1 || count == 2, raw.count == 4 + count * Self.startSize else {
+        guard version >= Self.versionWithStarts else { return place == raw.count }
+        var reader = unsafe ByteReader([UInt8](raw[place...]))
+        do throws(ByteReader.Malformed) {
+            try readStarts(&reader)
+            if version == Self.versionWithStates { states = try reader.list(of: StateEntry.init) }
+        } catch {
             return false
         }
-        for place in stride(from: 4, to: raw.count, by: Self.startSize) {
-            let start = unsafe StartEntry(
-                index: LogIndex(raw.bigEndian(at: place, as: UInt64.self)),
-                offset: Offset(raw.bigEndian(at: place + 8, as: Int64.self)))
+        let isEmpty = version == Self.versionWithStates ? states.isEmpty : starts.isEmpty
+        return reader.isAtEnd && !isEmpty && states.count <= StateEntry.countMax
+    }
+
+    private mutating func readStarts(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        let count = try reader.integer(UInt32.self)
+        guard count <= 2 else { throw ByteReader.Malformed() }
+        for _ in 0..<count {
+            let start = StartEntry(
+                index: LogIndex(try reader.integer(UInt64.self)),
+                offset: Offset(try reader.integer(Int64.self)))
             guard start.offset.isPossible,
                 starts.last.map({ $0.index < start.index && $0.offset <= start.offset }) ?? true
-            else { return false }
+            else { throw ByteReader.Malformed() }
             starts.append(start)
         }
-        return true
     }
 }

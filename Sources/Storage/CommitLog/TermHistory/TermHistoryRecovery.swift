@@ -104,11 +104,13 @@ struct TermHistoryRecovery {
             guard frame.kind.isEntry, frame.kind != .gap, frame.index >= nextIndex else { continue }
             nextIndex = frame.nextIndex
             termHistory.note(term: frame.term, index: frame.index, offset: frame.baseOffset)
-            guard frame.kind == .configuration || frame.kind == .start,
+            guard frame.kind == .configuration || frame.kind == .start || frame.kind == .state,
                 let payload = try walk.payload(of: frame)
             else { continue }
             if frame.kind == .configuration {
                 termHistory.noteConfiguration(payload, at: frame.index)
+            } else if frame.kind == .state {
+                termHistory.noteState(StateEntry(index: frame.index, payload: payload))
             } else if let offset = StartPayload.offset(payload, at: frame.baseOffset) {
                 termHistory.noteStart(
                     TermHistory.StartEntry(index: frame.index, offset: offset))

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+internal import Bytes
+package import ClusterCore
+package import CommitLog
+internal import Records
+
+/// The objects of one log, as of one state; its calls block on their source.
+package struct LogArchive: Sendable {
+    package let log: LogID
+    package let state: ArchiveState
+    let source: any ObjectSource
+
+    package init(of log: LogID, _ state: ArchiveState, from source: any ObjectSource) {
+        self.log = log
+        self.state = state
+        self.source = source
+    }
+
+    /// The manifest, as far as the state counts it.
+    package func manifest() throws(BucketError) -> Manifest {
+        let stored: Manifest = try source.description(
+            ObjectPart(state.manifest, .manifest, in: log))
+        return stored.clipped(by: state)
+    }
+
+    /// The rows of a page, or else the row itself.
+    package func rows(of row: Manifest.Row) throws(BucketError) -> [Manifest.Row] {
+        guard row.isPage else { return [row] }
+        let part = row.description(as: .page, in: log)
+        let page: Manifest = try source.description(part)
+        guard !page.rows.contains(where: \.isPage) else {
+            throw .damaged(part.key, "it lists a page")
+        }
+        return page.rows.clipped(from: state.start, to: row.end)
+    }
+
+    /// The first segment object with records from an offset on that satisfies a condition.
+    ///
+    /// - Parameter matches: Holds for a page if it holds for one of its rows.
+    func firstRow(
+        from offset: Offset, where matches: (Manifest.Row) -> Bool = { _ in true }
+    ) throws(BucketError) -> Manifest.Row? {
+        func isWanted(_ row: Manifest.Row) -> Bool {
+            row.end.offset > max(offset, row.first.offset) && matches(row)
+        }
+        let all = try manifest().rows
+        for row in all[all.partitionPoint { $0.end.offset <= offset }...] where isWanted(row) {
+            if let found = try rows(of: row).first(where: isWanted) { return found }
+        }
+        return nil
+    }
+
+    /// Opens a segment or tail object.
+    package func open(_ row: Manifest.Row, as kind: ObjectKeys.Kind) throws(BucketError)
+        -> ObjectFile
+    {
+        let part = row.description(as: kind, in: log)
+        return try ObjectFile(
+            part.key, length: Int(row.size), footer: try source.description(part), from: source)
+    }
+
+    /// Passes each object that the state needs to `body`: the manifest, pages, segments and tails.
+    package func forEachObject(
+        _ body: (ObjectReference, ObjectKeys.Kind) throws(BucketError) -> Void
+    ) throws(BucketError) {
+        let manifest = try manifest()
+        try body(state.manifest, .manifest)
+        for row in manifest.rows {
+            if row.isPage { try body(row.object, .page) }
+            for row in try rows(of: row) { try body(row.object, .segment) }
+        }
+        for row in manifest.tail { try body(row.object, .tail) }
+    }
+}

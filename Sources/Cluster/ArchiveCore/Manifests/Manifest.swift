@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Bytes
+internal import ClusterCore
+package import CommitLog
+package import Records
+
+/// The list of a log's objects, ascending.
+///
+/// Older segment objects are listed in pages, which are manifests without a tail. So an upload writes,
+/// and a reader holds, some hundred rows however long the log is.
+///
+/// ```
+///  0  4  magic "CWMF"       a row   0   1  1 for a page, else 0    57  16  first index and offset
+///  4  4  version = 1                1  48  object                  73  16  end index and offset
+///  8  …  list of rows              49   8  size                    89   8  last term
+///     …  list of tail rows                                         97  16  highest timestamp, newest time
+/// ```
+package struct Manifest: ObjectDescription, Equatable {
+    /// An object with frames, or a page with the rows of such objects.
+    package struct Row: Sendable, Equatable {
+        package var isPage = false
+        package var object: ObjectReference
+        /// The bytes before the footer; for a page, those of all its rows.
+        package var size: UInt64
+        package var first: LogPosition
+        package var end: LogPosition
+        /// The term of the last record up to the end.
+        package var lastTerm: Term
+        package var maxTimestamp: Timestamp
+        /// The time from which retention measures the age.
+        package var newestTime: Timestamp
+    }
+
+    private static let magicValue: UInt32 = 0x4357_4d46
+    private static let versionValue: UInt32 = 1
+
+    /// The pages, and then the segment objects after them.
+    package var rows: [Row] = []
+    package var tail: [Row] = []
+
+    package init(rows: [Row] = []) { self.rows = rows }
+
+    /// The manifest as far as a state counts it.
+    func clipped(by state: ArchiveState) -> Manifest {
+        var manifest = Manifest(rows: rows.clipped(from: state.start, to: state.end))
+        manifest.tail = tail.clipped(from: .zero, to: state.tailEnd).filter { $0.end > state.end }
+        return manifest
+    }
+
+    var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendBigEndian(Self.magicValue)
+        bytes.appendBigEndian(Self.versionValue)
+        for list in [rows, tail] { bytes.appendList(list) { $0.append(to: &$1) } }
+        return bytes
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        guard try reader.integer() == Self.magicValue, try reader.integer() == Self.versionValue
+        else {
+            throw ByteReader.Malformed()
+        }
+        (rows, tail) = (try reader.list(of: Row.init), try reader.list(of: Row.init))
+        for list in [rows, tail] {
+            var size: UInt64 = 0
+            for (place, row) in list.enumerated() {
+                size += row.size
+                let before = place == 0 ? row.first : list[place - 1].end
+                guard size <= ArchiveState.sizeMax, before <= row.first,
+                    before.offset <= row.first.offset
+                else { throw ByteReader.Malformed() }
+            }
+        }
+    }
+}
+
+extension Manifest.Row {
+    /// The row of a page with some rows, of which there is at least one.
+    init(page object: ObjectReference, of rows: [Manifest.Row]) {
+        self = rows[rows.count - 1]
+        (isPage, self.object, first) = (true, object, rows[0].first)
+        for row in rows.dropLast() {
+            size += row.size
+            maxTimestamp = max(maxTimestamp, row.maxTimestamp)
+            newestTime = max(newestTime, row.newestTime)
+        }
+    }
+
+    /// The part of the object that describes it.
+    func description(as kind: ObjectKeys.Kind, in log: LogID) -> ObjectPart {
+        ObjectPart(object, kind, in: log, at: isPage ? 0 : Int(size))
+    }
+
+    fileprivate init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        isPage = try reader.integer(UInt8.self) != 0
+        (object, size) = (try ObjectReference(&reader), try reader.integer())
+        (first, end) = (try LogPosition(&reader), try LogPosition(&reader))
+        lastTerm = Term(try reader.integer(UInt64.self))
+        maxTimestamp = Timestamp(rawValue: try reader.integer())
+        newestTime = Timestamp(rawValue: try reader.integer())
+        guard first < end, first.offset <= end.offset, lastTerm <= .max,
+            size <= (isPage ? ArchiveState.sizeMax : UInt64(UInt32.max))
+        else { throw ByteReader.Malformed() }
+    }
+
+    fileprivate func append(to bytes: inout [UInt8]) {
+        bytes.append(isPage ? 1 : 0)
+        object.append(to: &bytes)
+        bytes.appendBigEndian(size)
+        first.append(to: &bytes)
+        end.append(to: &bytes)
+        bytes.appendBigEndian(lastTerm.rawValue)
+        bytes.appendBigEndian(maxTimestamp.rawValue)
+        bytes.appendBigEndian(newestTime.rawValue)
+    }
+}
+
+extension [Manifest.Row] {
+    /// The rows with records from an offset on, up to a position; with 0, also those without records.
+    func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
+        var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }
+        if let last = rows.indices.last { rows[last].end = Swift.min(rows[last].end, end) }
+        return rows.filter { $0.end.offset > start || start == .zero }
+    }
+}
+
+extension ObjectPart {
+    /// The description of an object, which begins at a position.
+    init(_ object: ObjectReference, _ kind: ObjectKeys.Kind, in log: LogID, at position: Int = 0) {
+        self.init(
+            key: ObjectKeys.key(of: object, kind, in: log),
+            range: position..<(position + object.size),
+            checksum: object.checksum)
+    }
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import CommitLog
+package import Disk
+internal import Sharing
+
+extension SliceFooter: ObjectDescription {}
+
+/// The header and the frames of an object as a read-only file, in verified blocks.
+///
+/// One thread uses it at a time.
+package final class ObjectFile: File {
+    private struct State {
+        var last: (number: Int, bytes: [UInt8])?
+        var failure: BucketError?
+    }
+
+    package let path: String
+    package let footer: SliceFooter
+    package let length: Int
+    private let source: any ObjectSource
+    private let state = Shared(State()) { nil }
+
+    init(_ key: String, length: Int, footer: SliceFooter, from source: any ObjectSource)
+        throws(BucketError)
+    {
+        (path, self.length, self.footer, self.source) = (key, length, footer, source)
+        let count = (length + SliceFooter.blockSize - 1) / SliceFooter.blockSize
+        guard footer.blockChecksums.count == count else {
+            throw .damaged(key, "its footer is that of another size")
+        }
+    }
+
+    /// Some blocks, as far as the object has them.
+    func blocks(_ numbers: Range<Int>) -> [ObjectPart] {
+        numbers.clamped(to: footer.blockChecksums.indices).map { number in
+            let start = number * SliceFooter.blockSize
+            return ObjectPart(
+                key: path, range: start..<min(start + SliceFooter.blockSize, length),
+                checksum: footer.blockChecksums[number])
+        }
+    }
+
+    /// The reason for an error of a reader of this file.
+    package func cause(of error: LogError) -> BucketError {
+        state.with { $0.failure } ?? .damaged(path, "\(error)")
+    }
+
+    package func size() -> UInt64 { UInt64(length) }
+
+    package func read(into buffer: UnsafeMutableRawBufferPointer, at position: UInt64)
+        throws(FileError) -> Int
+    {
+        let start = Int(min(position, UInt64(length)))
+        let count = min(buffer.count, length - start)
+        var done = 0
+        while done < count {
+            let (number, place) = (start + done).quotientAndRemainder(
+                dividingBy: SliceFooter.blockSize)
+            let piece = try block(number)[place...].prefix(count - done)
+            unsafe piece.withUnsafeBytes { bytes in
+                unsafe UnsafeMutableRawBufferPointer(rebasing: buffer[done...]).copyMemory(
+                    from: bytes)
+            }
+            done += piece.count
+        }
+        return count
+    }
+
+    private func block(_ number: Int) throws(FileError) -> [UInt8] {
+        if let last = state.with({ $0.last }), last.number == number { return last.bytes }
+        do throws(BucketError) {
+            let bytes = try source.block(blocks(number..<(number + 1))[0])
+            state.with { $0.last = (number, bytes) }
+            return bytes
+        } catch {
+            state.with { $0.failure = error }
+            throw FileError(.read, path, code: 0, reason: .other)
+        }
+    }
+
+    package func readIfCached(into buffer: UnsafeMutableRawBufferPointer, at position: UInt64)
+        -> Int?
+    {
+        nil
+    }
+
+    package func write(_ pieces: [UnsafeRawBufferPointer], at position: UInt64) throws(FileError) {
+        throw FileError(.write, path, code: 0, reason: .readOnly)
+    }
+
+    package func truncate(to size: UInt64) throws(FileError) {
+        throw FileError(.truncate, path, code: 0, reason: .readOnly)
+    }
+
+    package func sync() {}
+}

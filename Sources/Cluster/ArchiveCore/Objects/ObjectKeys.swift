@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import ClusterCore
+package import CommitLog
+internal import Records
+
+/// The keys of a cluster's objects.
+///
+/// ```
+/// CLUSTER/identity-TOKEN
+/// CLUSTER/points/NUMBER-RANDOM
+/// CLUSTER/heirs/CLUSTER
+/// CLUSTER/logs/TOPIC_ID-N/TERM-SEQUENCE-RANDOM.segment|tail|page|manifest
+/// ```
+///
+/// Numbers have a fixed width, so keys sort by them.
+package struct ObjectKeys: Sendable {
+    /// The kinds of objects in the folder of a log.
+    package enum Kind: String, Sendable, CaseIterable {
+        case segment, tail, page, manifest
+    }
+
+    package let cluster: StoreID
+
+    package init(of cluster: StoreID) { self.cluster = cluster }
+
+    package var points: String { "\(cluster.text)/points/" }
+    package var heirs: String { "\(cluster.text)/heirs/" }
+    package var logs: String { "\(cluster.text)/logs/" }
+
+    /// The token is in the key, so that a deposed controller's late write replaces nothing.
+    package func identity(_ token: UInt64) -> String {
+        "\(cluster.text)/identity-\(Hexadecimal.text(token, digits: 16))"
+    }
+
+    package func heir(_ heir: StoreID) -> String { heirs + heir.text }
+
+    package func point(_ name: PointName) -> String {
+        points + Self.decimal(name.number, digits: 20) + "-"
+            + Hexadecimal.text(name.random, digits: 16)
+    }
+
+    /// The name in the key of a point; `nil` for any other key.
+    package func pointName(in key: String) -> PointName? {
+        let parts = key.dropFirst(points.count).split(separator: "-")
+        guard parts.count == 2, let number = UInt64(parts[0]),
+            let random = UInt64(parts[1], radix: 16)
+        else { return nil }
+        let name = PointName(number: number, random: random)
+        return point(name) == key ? name : nil
+    }
+
+    package func folder(of log: LogID) -> String { logs + log.text + "/" }
+
+    /// The key of a log's object, in the folder of whichever cluster has written it.
+    package static func key(of object: ObjectReference, _ kind: Kind, in log: LogID) -> String {
+        ObjectKeys(of: StoreID(rawValue: object.cluster)).folder(of: log)
+            + decimal(object.serial.term.rawValue, digits: 10) + "-"
+            + decimal(object.serial.sequence, digits: 20) + "-"
+            + Hexadecimal.text(object.random, digits: 16) + "." + kind.rawValue
+    }
+
+    /// The object with a key in a log's folder, without its size; `nil` if Cordwood writes no such key.
+    package func object(at key: String, in log: LogID) -> ObjectReference? {
+        let parts = key.dropFirst(folder(of: log).count).split { $0 == "-" || $0 == "." }
+        guard parts.count == 4, let term = UInt64(parts[0]), let sequence = UInt64(parts[1]),
+            let random = UInt64(parts[2], radix: 16), let kind = Kind(rawValue: String(parts[3]))
+        else { return nil }
+        let object = ObjectReference(
+            serial: .init(term: Term(term), sequence: sequence), cluster: cluster.rawValue,
+            random: random)
+        return Self.key(of: object, kind, in: log) == key ? object : nil
+    }
+
+    private static func decimal(_ number: UInt64, digits: Int) -> String {
+        String(repeating: "0", count: max(0, digits - "\(number)".count)) + "\(number)"
+    }
+}

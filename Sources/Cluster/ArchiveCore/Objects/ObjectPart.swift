@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import Bytes
+
+/// A range of an object with a known checksum: the unit in which an archive is read and cached.
+package struct ObjectPart: Sendable, Hashable {
+    package let key: String
+    package let range: Range<Int>
+    let checksum: UInt32
+
+    /// Reads and checks the bytes; blocks.
+    package func read(from bucket: any Bucket) throws(BucketError) -> [UInt8] {
+        let bytes = try bucket.get(key, range: range)
+        guard bytes.count == range.count else { throw .damaged(key, "it is too short") }
+        guard CRC32C.checksum(bytes) == checksum else {
+            throw .damaged(key, "wrong checksum from byte \(range.lowerBound) on")
+        }
+        return bytes
+    }
+
+    /// Decodes the bytes of a manifest or a footer.
+    package func decode<Value: ObjectDescription>(_ bytes: [UInt8]) throws(BucketError) -> Value {
+        var reader = ByteReader(bytes)
+        guard let value = try? Value(&reader), reader.isAtEnd else {
+            throw .damaged(key, "its format is unknown to this release")
+        }
+        return value
+    }
+}
+
+/// The part of an object that describes records: a manifest, a page or a footer.
+package protocol ObjectDescription: Sendable {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+}
+
+extension BucketError {
+    package static func damaged(_ key: String, _ reason: String) -> BucketError {
+        BucketError(.damagedObject, "object \(key) is damaged: \(reason)")
+    }
+
+    /// Whether the object is missing or damaged, so that another attempt would fail too.
+    package var isLoss: Bool { reason == .missingObject || reason == .damagedObject }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+
+/// The source of the parts of objects: a bucket, or a cache in front of it.
+package protocol ObjectSource: Sendable {
+    /// Returns verified bytes; blocks.
+    func block(_ part: ObjectPart) throws(BucketError) -> [UInt8]
+
+    /// Returns a decoded description; blocks.
+    func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError) -> Value
+
+    /// The number of blocks that a sequential reader of an object may have loaded ahead.
+    func aheadCount(in key: String) -> Int
+
+    /// Begins to load blocks, as far as there is room.
+    func prefetch(blocks: [ObjectPart])
+
+    /// Returns a description if it is at hand, and otherwise begins to load it.
+    func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value?
+}
+
+/// A source that reads each part from the bucket.
+package struct UncachedSource: ObjectSource {
+    private let bucket: any Bucket
+
+    package init(_ bucket: any Bucket) { self.bucket = bucket }
+
+    package func block(_ part: ObjectPart) throws(BucketError) -> [UInt8] {
+        try part.read(from: bucket)
+    }
+
+    package func description<Value: ObjectDescription>(_ part: ObjectPart) throws(BucketError)
+        -> Value
+    {
+        try part.decode(part.read(from: bucket))
+    }
+
+    package func aheadCount(in key: String) -> Int { 0 }
+    package func prefetch(blocks: [ObjectPart]) {}
+    package func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? { nil }
+}

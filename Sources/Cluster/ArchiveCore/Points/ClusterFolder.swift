@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import ClusterCore
+
+/// The identity, the points and the heirs in a cluster's folder; its calls block.
+package struct ClusterFolder: Sendable {
+    package let keys: ObjectKeys
+    let bucket: any Bucket
+
+    package init(of cluster: StoreID, in bucket: any Bucket) {
+        keys = ObjectKeys(of: cluster)
+        self.bucket = bucket
+    }
+
+    /// The clusters that have a folder in a bucket, ascending.
+    package static func clusters(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
+        try bucket.names(in: "", folders: true) { StoreID(text: String($0.dropLast())) }.sorted()
+    }
+
+    // MARK: Identity
+
+    private var identity: [UInt8] { Array("cordwood-bucket-1\n\(keys.cluster.text)\n".utf8) }
+
+    package func writeIdentity(token: UInt64) throws(BucketError) {
+        try bucket.put(keys.identity(token), ObjectContent(identity))
+    }
+
+    /// Throws unless this is the bucket in which the cluster has written a token.
+    package func checkIdentity(token: UInt64) throws(BucketError) {
+        var found: [UInt8] = []
+        do throws(BucketError) {
+            found = try bucket.get(keys.identity(token), range: 0..<1024)
+        } catch  where error.reason == .missingObject {
+            // Reported below, like another content.
+        }
+        guard found != identity else { return }
+        throw BucketError(
+            .bucket,
+            "the bucket lacks this cluster's object \(keys.identity(token)): check that remote.bucket, "
+                + "remote.prefix and remote.endpoint are those of the other servers")
+    }
+
+    // MARK: Points and heirs
+
+    /// The names of the stored points, ascending.
+    package func points() throws(BucketError) -> [PointName] {
+        try bucket.names(in: keys.points, folders: false, keys.pointName)
+            .sorted { ($0.number, $0.random) < ($1.number, $1.random) }
+    }
+
+    package func delete(_ points: [PointName]) throws(BucketError) {
+        for name in points { try bucket.delete(keys.point(name)) }
+    }
+
+    /// The clusters that depend on the objects here, ascending.
+    ///
+    /// The cluster itself is among them while it and a copy of it both use the folder.
+    package func heirs() throws(BucketError) -> [StoreID] {
+        try bucket.names(in: keys.heirs, folders: false) {
+            StoreID(text: String($0.dropFirst(keys.heirs.count)))
+        }.sorted()
+    }
+
+    package func add(heir: StoreID) throws(BucketError) {
+        try bucket.put(keys.heir(heir), ObjectContent(Array("cordwood-heir-1\n".utf8)))
+    }
+
+    package func remove(heir: StoreID) throws(BucketError) { try bucket.delete(keys.heir(heir)) }
+}
+
+extension Bucket {
+    /// Lists the keys that have a meaning; those of other programs are left out.
+    func names<Name>(in prefix: String, folders: Bool, _ name: (String) -> Name?)
+        throws(BucketError) -> [Name]
+    {
+        var names: [Name] = []
+        try list(prefix, folders: folders) { page in names += page.compactMap { name($0.key) } }
+        return names
+    }
+}

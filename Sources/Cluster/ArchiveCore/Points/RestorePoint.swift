@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+internal import Bytes
+package import ClusterCore
+package import Records
+
+/// Everything that a new cluster needs besides the objects of logs.
+///
+/// ```
+///  0   4  magic "CWRP"            40   8  time (ms)          60  …  list of rows: offsets
+///  4   4  version = 1             48   8  oldest time (ms)       …  list of rows: transactions
+///  8  16  cluster                 56   4  CRC32C of 0..<56       …  list of rows: partitions
+/// 24  16  number, random                                         …  the state; 4, CRC32C of all before
+/// ```
+package struct RestorePoint: Sendable, Equatable {
+    /// The first bytes of a point.
+    package struct Header: Sendable, Equatable {
+        static let size = 60
+
+        package var cluster: StoreID
+        package var point: RemoteState.Point
+    }
+
+    /// The limit of a point in bytes.
+    static let sizeMax = 128 << 20
+    private static let magicValue: UInt32 = 0x4357_5250
+    private static let versionValue: UInt32 = 1
+
+    package var cluster: StoreID
+    package var name: PointName
+    /// When the round began.
+    package var time: Timestamp
+    /// The logs of consumer groups, from which offsets are restored.
+    package var offsets: [PointRow] = []
+    /// The same logs a moment later, from which ending transactions are restored.
+    package var transactions: [PointRow] = []
+    /// The partitions of all other topics, once more a moment later.
+    package var partitions: [PointRow] = []
+    package var state = ClusterState()
+
+    package init(of cluster: StoreID, name: PointName, time: Timestamp) {
+        self.cluster = cluster
+        self.name = name
+        self.time = time
+    }
+
+    package var rows: [PointRow] { offsets + transactions + partitions }
+
+    /// The point as the metadata log keeps it.
+    package var summary: RemoteState.Point {
+        let oldest = rows.map(\.time).filter { $0 != .none }.reduce(time, min)
+        return RemoteState.Point(name: name, time: time.rawValue, oldestTime: oldest.rawValue)
+    }
+
+    package var encoded: [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendBigEndian(Self.magicValue)
+        bytes.appendBigEndian(Self.versionValue)
+        bytes.appendBigEndian(cluster.rawValue)
+        name.append(to: &bytes)
+        bytes.appendBigEndian(time.rawValue)
+        bytes.appendBigEndian(summary.oldestTime)
+        bytes.appendBigEndian(CRC32C.checksum(bytes))
+        for list in [offsets, transactions, partitions] {
+            bytes.appendList(list) { $0.append(to: &$1) }
+        }
+        bytes += ClusterEvent.state(state).encoded
+        bytes.appendBigEndian(CRC32C.checksum(bytes))
+        return bytes
+    }
+
+    /// Stores the point; blocks.
+    package func write(to bucket: any Bucket) throws(BucketError) {
+        let bytes = encoded
+        guard bytes.count <= Self.sizeMax else {
+            throw BucketError(.content, "a restore point of \(bytes.count) bytes is too large")
+        }
+        try bucket.put(ObjectKeys(of: cluster).point(name), ObjectContent(bytes))
+    }
+
+    /// Reads a point; blocks.
+    package init(_ name: PointName, of cluster: StoreID, in bucket: any Bucket) throws(BucketError)
+    {
+        let key = ObjectKeys(of: cluster).point(name)
+        let bytes = try Self.unsealed(bucket.get(key, range: 0..<Self.sizeMax), of: key)
+        let header = try Self.header(in: Array(bytes.prefix(Header.size)), name, of: cluster)
+        self.init(of: cluster, name: name, time: Timestamp(rawValue: header.point.time))
+        var reader = ByteReader(bytes)
+        do throws(ByteReader.Malformed) {
+            _ = try reader.fixed(Header.size)
+            offsets = try reader.list(of: PointRow.init)
+            transactions = try reader.list(of: PointRow.init)
+            partitions = try reader.list(of: PointRow.init)
+            guard case .state(let state) = ClusterEvent(reader.rest()) else {
+                throw ByteReader.Malformed()
+            }
+            self.state = state
+        } catch {
+            throw .damaged(key, "its format is unknown to this release")
+        }
+    }
+
+    /// Reads the header of a point; blocks.
+    package static func header(_ name: PointName, of cluster: StoreID, in bucket: any Bucket)
+        throws(BucketError) -> Header
+    {
+        let bytes = try bucket.get(ObjectKeys(of: cluster).point(name), range: 0..<Header.size)
+        return try header(in: bytes, name, of: cluster)
+    }
+
+    private static func header(in bytes: [UInt8], _ name: PointName, of cluster: StoreID)
+        throws(BucketError) -> Header
+    {
+        let key = ObjectKeys(of: cluster).point(name)
+        var reader = ByteReader(try unsealed(bytes, of: key))
+        do throws(ByteReader.Malformed) {
+            guard try reader.integer() == magicValue, try reader.integer() == versionValue,
+                try reader.storeID() == cluster, try PointName(&reader) == name
+            else { throw ByteReader.Malformed() }
+            return Header(
+                cluster: cluster,
+                point: .init(
+                    name: name, time: try reader.integer(), oldestTime: try reader.integer()))
+        } catch {
+            throw .damaged(key, "it has another name, or a format that is unknown to this release")
+        }
+    }
+
+    /// The bytes before a trailing checksum.
+    private static func unsealed(_ bytes: [UInt8], of key: String) throws(BucketError) -> [UInt8] {
+        let content = Array(bytes.dropLast(4))
+        guard bytes.count > 4,
+            bytes.suffix(4).reduce(0, { $0 << 8 | UInt32($1) }) == CRC32C.checksum(content)
+        else { throw .damaged(key, "wrong checksum") }
+        return content
+    }
+}

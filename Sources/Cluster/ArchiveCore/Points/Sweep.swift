@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import ClusterCore
+package import CommitLog
+
+/// Deletes the objects of logs that no kept point needs, and that no later one can name.
+///
+/// Nothing is deleted for the absence of an object: the points come from the metadata log, and a point
+/// or a manifest that cannot be read ends the work that depends on it.
+package struct Sweep: Sendable {
+    /// The states of a log with the lowest and the highest manifest among the kept points.
+    package struct Bounds: Sendable, Equatable {
+        package var lowest: ArchiveState
+        var highest: ArchiveState
+    }
+
+    /// The clusters whose folders are swept: this one, and the ancestors that it has adopted.
+    package let clusters: [StoreID]
+    /// The clusters that may be heirs of these without stopping the sweep.
+    private let family: [StoreID]
+    private let points: [PointName]
+    package private(set) var bounds: [LogID: Bounds] = [:]
+    /// The topics of the kept points.
+    package private(set) var topics: Set<TopicID> = []
+
+    package init(of cluster: StoreID, _ remote: RemoteState) {
+        clusters = [cluster] + (remote.ownsAncestors ? remote.ancestors : [])
+        family = remote.ancestors + [cluster]
+        points = remote.points.map(\.name)
+    }
+
+    /// Deletes the points before the kept ones, unless other clusters depend on the folders.
+    ///
+    /// A restore writes its marker before it reads a point. So it either finds the point deleted, or is
+    /// found by the second look.
+    ///
+    /// - Returns: Those clusters; the sweep ends if there are any.
+    package func expirePoints(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
+        let heirs = try heirs(in: bucket)
+        guard heirs.isEmpty, let oldest = points.first else { return heirs }
+        let kept = Set(points)
+        for cluster in clusters {
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            let newest = points[points.count - 1].number
+            try folder.delete(
+                folder.points().filter { name in
+                    cluster != clusters[0] || name.number < oldest.number
+                        // Its controller has not lived to record it.
+                        || name.number < newest && !kept.contains(name)
+                })
+        }
+        return try self.heirs(in: bucket)
+    }
+
+    private func heirs(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
+        var found: Set<StoreID> = []
+        for cluster in clusters {
+            let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
+            found.formUnion(heirs.filter { $0 == cluster || !family.contains($0) })
+        }
+        return found.sorted()
+    }
+
+    /// Reads all kept points.
+    package mutating func readPoints(in bucket: any Bucket) throws(BucketError) {
+        for name in points {
+            let point = try RestorePoint(name, of: clusters[0], in: bucket)
+            topics.formUnion(point.state.topics.map(\.id) + point.rows.map(\.log.topic))
+            for row in point.rows {
+                guard let state = row.state else { continue }
+                var known = bounds[row.log] ?? Bounds(lowest: state, highest: state)
+                if state.manifest.serial < known.lowest.manifest.serial { known.lowest = state }
+                if state.manifest.serial > known.highest.manifest.serial { known.highest = state }
+                bounds[row.log] = known
+            }
+        }
+    }
+
+    /// The logs that have a folder, ascending.
+    package func logs(in bucket: any Bucket) throws(BucketError) -> [LogID] {
+        var logs: Set<LogID> = []
+        for keys in clusters.map(ObjectKeys.init) {
+            logs.formUnion(
+                try bucket.names(in: keys.logs, folders: true) {
+                    LogID(text: $0.dropFirst(keys.logs.count).dropLast())
+                })
+        }
+        return logs.sorted()
+    }
+
+    /// Deletes the objects up to the lowest manifest's serial that it does not list.
+    ///
+    /// The highest manifest counts too: after `cluster recover` it may descend from an older one.
+    ///
+    /// - Returns: The number of deleted objects.
+    package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
+        guard let bounds = bounds[log] else { return 0 }
+        var needed: Set<UInt64> = []
+        for state in bounds.lowest == bounds.highest
+            ? [bounds.lowest] : [bounds.lowest, bounds.highest]
+        {
+            try LogArchive(of: log, state, from: UncachedSource(bucket)).forEachObject {
+                object, _ in
+                needed.insert(object.random)
+            }
+        }
+        return try delete(in: log, of: bucket) {
+            $0.serial <= bounds.lowest.manifest.serial && !needed.contains($0.random)
+        }
+    }
+
+    /// Deletes all objects of a log, and returns their number.
+    package func remove(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
+        try delete(in: log, of: bucket) { _ in true }
+    }
+
+    private func delete(
+        in log: LogID, of bucket: any Bucket, where isGarbage: (ObjectReference) -> Bool
+    ) throws(BucketError) -> Int {
+        var count = 0
+        for keys in clusters.map(ObjectKeys.init) {
+            try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in
+                for key in page.map(\.key)
+                where keys.object(at: key, in: log).map(isGarbage) == true {
+                    try bucket.delete(key)
+                    count += 1
+                }
+            }
+        }
+        return count
+    }
+}

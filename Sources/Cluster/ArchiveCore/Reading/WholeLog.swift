@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Buckets
+package import ClusterCore
+package import CommitLog
+package import Records
+
+/// A snapshot of a log together with its archive: the calls of a ``CommitLog/LogSnapshot``, for all
+/// retained records.
+///
+/// They block on the bucket only if they need archived records, and then run on one object at a time.
+/// The errors of the bucket name ``path``: ``CommitLog/LogError/damaged(_:)`` for a missing or damaged
+/// object, and ``CommitLog/LogError/unusable(path:reason:)`` for all that may pass.
+package struct WholeLog: Sendable {
+    package typealias Match = (offset: Offset, timestamp: Timestamp)
+
+    package static let path = "the bucket"
+    /// The size of a read from which more is loaded ahead; smaller ones are lookups.
+    private static let sequentialSize = 128 << 10
+
+    package private(set) var snapshot: LogSnapshot
+    private let log: LogID
+    private let source: (any ObjectSource)?
+
+    /// - Parameter source: `nil` to fail the calls that need the bucket.
+    package init(_ snapshot: LogSnapshot, of log: LogID, from source: (any ObjectSource)?) {
+        self.snapshot = snapshot
+        self.log = log
+        self.source = source
+    }
+
+    package var hasSource: Bool { source != nil }
+    package var logStartOffset: Offset { snapshot.logStartOffset }
+    package var highWatermark: Offset { snapshot.highWatermark }
+
+    /// The log for a kind of reader.
+    package func limited(to isolation: Isolation) -> WholeLog {
+        WholeLog(snapshot.limited(to: isolation), of: log, from: source)
+    }
+
+    /// The offset after the records that are read from the archive.
+    private var end: Offset { min(snapshot.localStart, snapshot.highWatermark) }
+
+    // MARK: Records
+
+    /// Reads whole batches into heap memory; archived ones have the bounds of their object.
+    package func read(from offset: Offset, bytesMax: Int) throws(LogError) -> FetchedBatches {
+        var next = offset
+        while snapshot.isArchived(next) {
+            let row = try row(of: next)
+            let found = try inspect(row) { part, file throws(LogError) in
+                if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
+                // The blocks have passed their checksums.
+                return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
+            }
+            // Compaction or a repair may have left an object without records.
+            guard found.isEmpty, found.nextOffset > next else { return found }
+            next = found.nextOffset
+        }
+        return try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
+    }
+
+    private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
+        guard let source else { return }
+        let (first, count) = (
+            file.footer.block(of: offset.rawValue) + 1, source.aheadCount(in: file.path)
+        )
+        let blocks = file.blocks(first..<(first + count))
+        source.prefetch(blocks: blocks)
+        // A failure here shows when the reader gets there.
+        guard blocks.count < count,
+            let next = try? firstRow(from: row.end.offset, where: { _ in true }),
+            case let part = next.description(as: .segment, in: log),
+            let footer: SliceFooter = source.prefetch(description: part),
+            let file = try? ObjectFile(
+                part.key, length: Int(next.size), footer: footer, from: source)
+        else { return }
+        source.prefetch(blocks: file.blocks(0..<(count - blocks.count)))
+    }
+
+    // MARK: Lookups
+
+    /// The highest timestamp of the records that are only in the archive, or a higher one.
+    private var archivedTimeMax: Timestamp? {
+        snapshot.isArchived(logStartOffset) ? snapshot.archive?.maxTimestamp : nil
+    }
+
+    /// The first record with a timestamp at or after one; `nil` if all are older.
+    package func firstRecord(atOrAfter time: Timestamp, inflatedSizeMax: Int) throws(LogError)
+        -> Match?
+    {
+        var next = archivedTimeMax.map { $0 >= time } == true ? logStartOffset : end
+        while let row = try firstRow(from: next, where: { $0.maxTimestamp >= time }) {
+            let found = try inspect(row) { part, _ throws(LogError) in
+                try part.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
+            }
+            if let found { return found }
+            next = row.end.offset
+        }
+        return try snapshot.firstRecord(atOrAfter: time, inflatedSizeMax: inflatedSizeMax)
+    }
+
+    /// The first record with the highest timestamp; `nil` without records.
+    package func recordWithMaxTimestamp(inflatedSizeMax: Int) throws(LogError) -> Match? {
+        var best = try snapshot.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
+        func mayWin(_ offset: Offset, _ time: Timestamp) -> Bool {
+            best.map { time > $0.timestamp || time == $0.timestamp && offset < $0.offset } ?? true
+        }
+        guard let highest = archivedTimeMax, mayWin(logStartOffset, highest) else { return best }
+        // The highest timestamp of a row may be that of a marker or of a deleted record.
+        var open = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
+        while true {
+            open.removeAll { $0.first.offset >= end || !mayWin($0.first.offset, $0.maxTimestamp) }
+            guard let time = open.map(\.maxTimestamp).max(),
+                let place = open.firstIndex(where: { $0.maxTimestamp == time })
+            else { return best }
+            let row = open.remove(at: place)
+            guard !row.isPage else {
+                let rows = try inArchive { archive throws(BucketError) in try archive.rows(of: row)
+                }
+                open.insert(contentsOf: rows, at: place)
+                continue
+            }
+            let found = try inspect(row) { part, _ throws(LogError) in
+                try part.recordWithMaxTimestamp(inflatedSizeMax: inflatedSizeMax)
+            }
+            if let found, mayWin(found.offset, found.timestamp) { best = found }
+        }
+    }
+
+    /// The term of the batch that contains an offset; `nil` if there is none.
+    package func term(at offset: Offset) throws(LogError) -> Term? {
+        guard snapshot.isArchived(offset) else { return try snapshot.term(at: offset) }
+        return try inspect(row(of: offset)) { part, _ throws(LogError) in try part.term(at: offset)
+        }
+    }
+
+    /// The highest term up to one that has records, and the offset after them.
+    package func endOffset(ofTerm term: Term) throws(LogError) -> (term: Term, offset: Offset) {
+        let start = logStartOffset
+        guard snapshot.isArchived(start), try snapshot.firstLocalTerm() ?? .max > term else {
+            return try snapshot.endOffset(ofTerm: term)
+        }
+        let later = try firstRow(from: start) { $0.lastTerm > term }
+        if let later {
+            let found = try inspect(later) { part, _ throws(LogError) in
+                try part.endOffset(ofTerm: term)
+            }
+            if found.offset > max(start, later.first.offset) { return found }
+        }
+        let end = min(later?.first.offset ?? end, end)
+        guard end > start else { return (term, start) }
+        return (min(term, try row(of: end.advanced(by: -1)).lastTerm), end)
+    }
+
+    // MARK: Objects
+
+    /// The object with an archived offset.
+    private func row(of offset: Offset) throws(LogError) -> Manifest.Row {
+        let row = try inArchive { archive throws(BucketError) in try archive.firstRow(from: offset)
+        }
+        if let row, row.first.offset <= offset { return row }
+        throw Self.error(
+            BucketError(.missingObject, "the manifest lists no object with offset \(offset)"),
+            at: offset..<min(row?.first.offset ?? snapshot.localStart, snapshot.localStart))
+    }
+
+    private func firstRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
+        throws(LogError) -> Manifest.Row?
+    {
+        guard offset < end else { return nil }
+        let row = try inArchive { archive throws(BucketError) in
+            try archive.firstRow(from: offset, where: matches)
+        }
+        return row.flatMap { $0.first.offset < end ? $0 : nil }
+    }
+
+    /// Runs a call on a log that has only the retained records of one object.
+    private func inspect<Value>(
+        _ row: Manifest.Row, _ body: (LogSnapshot, ObjectFile) throws(LogError) -> Value
+    ) throws(LogError) -> Value {
+        let offsets = max(row.first.offset, logStartOffset)..<row.end.offset
+        return try inArchive(offsets) { archive throws(BucketError) in
+            let file = try archive.open(row, as: .segment)
+            let slice = StoredSlice(
+                file, size: row.size, footer: file.footer, maxTimestamp: row.maxTimestamp,
+                beside: snapshot)
+            do throws(LogError) {
+                return try body(slice.snapshot(of: offsets, readableUpTo: highWatermark), file)
+            } catch {
+                throw file.cause(of: error)
+            }
+        }
+    }
+
+    private func inArchive<Value>(
+        _ offsets: Range<Offset>? = nil, _ body: (LogArchive) throws(BucketError) -> Value
+    ) throws(LogError) -> Value {
+        guard let source, var state = snapshot.archive else {
+            throw .unusable(
+                path: Self.path, reason: "has these records, but remote.bucket is not set")
+        }
+        state.start = logStartOffset
+        do throws(BucketError) {
+            return try body(LogArchive(of: log, state, from: source))
+        } catch {
+            throw Self.error(error, at: offsets ?? logStartOffset..<snapshot.localStart)
+        }
+    }
+
+    private static func error(_ error: BucketError, at offsets: Range<Offset>) -> LogError {
+        guard error.isLoss else { return .unusable(path: path, reason: "cannot be read: \(error)") }
+        return .damaged(
+            Damage(
+                offsets: offsets.lowerBound.rawValue..<offsets.upperBound.rawValue, path: path,
+                position: 0, reason: error.description))
+    }
+}

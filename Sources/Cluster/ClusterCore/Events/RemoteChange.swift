@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// A change that concerns the cluster's bucket.
+///
+/// ```
+/// kind              content
+///  112 found        u64 token of the object `identity`
+///  113 announce     u64 number of the next point
+///  114 keep         u64 number, u64 random, i64 time, i64 oldest time, u32 number of points to keep
+///  115 dispute      -
+///  116 adopt        u64 highest number of a point in the bucket
+///  117 begin        u32 attempt, u128 source, u64 number, u64 random, u8 1 to import the state, list of
+///                   seeds: topic id, u32 partition, u32 server, u32 assignment, u64 term, u8 0
+///  118 built        u32 attempt, list of u32 places among the seeds
+///  119 finish       u32 attempt, u8 0, or the state of the point as in ClusterState+Bytes
+/// ```
+public struct RemoteChange: Sendable, Equatable {
+    package enum Action: Sendable, Equatable {
+        case found(token: UInt64)
+        /// The controller is about to store a point.
+        case announce(number: UInt64)
+        /// The announced point is stored.
+        case keep(RemoteState.Point, countMax: UInt32)
+        case dispute
+        /// The cluster takes over its folder, and those of its ancestors.
+        case adopt(lastNumber: UInt64)
+        case begin(attempt: UInt32, Restoration)
+        case built(attempt: UInt32, seeds: [UInt32])
+        case finish(attempt: UInt32, imported: ClusterState?)
+    }
+
+    static let kinds: ClosedRange<UInt8> = 112...119
+
+    package let action: Action
+
+    func append(to bytes: inout [UInt8]) {
+        func begin(_ kind: UInt8, _ number: some FixedWidthInteger) {
+            bytes.append(kind)
+            bytes.appendBigEndian(number)
+        }
+        switch action {
+        case .found(let token): begin(112, token)
+        case .announce(let number): begin(113, number)
+        case .keep(let point, let count):
+            bytes.append(114)
+            point.append(to: &bytes)
+            bytes.appendBigEndian(count)
+        case .dispute: bytes.append(115)
+        case .adopt(let number): begin(116, number)
+        case .begin(let attempt, let restoration):
+            begin(117, attempt)
+            restoration.append(to: &bytes)
+        case .built(let attempt, let seeds):
+            begin(118, attempt)
+            bytes.appendList(seeds) { $1.appendBigEndian($0) }
+        case .finish(let attempt, let state):
+            begin(119, attempt)
+            if let state { state.append(to: &bytes) } else { bytes.append(0) }
+        }
+    }
+}
+
+extension RemoteChange {
+    init(kind: UInt8, _ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        switch kind {
+        case 112: action = .found(token: try reader.integer())
+        case 113: action = .announce(number: try reader.integer())
+        case 114: action = .keep(try RemoteState.Point(&reader), countMax: try reader.integer())
+        case 115: action = .dispute
+        case 116: action = .adopt(lastNumber: try reader.integer())
+        case 117: action = .begin(attempt: try reader.integer(), try Restoration(&reader))
+        case 118: action = .built(attempt: try reader.integer(), seeds: try reader.servers())
+        default:
+            let (attempt, form) = (try reader.integer(UInt32.self), try reader.integer(UInt8.self))
+            guard form == 0 || ClusterState.kinds.contains(form) else {
+                throw ByteReader.Malformed()
+            }
+            action = .finish(
+                attempt: attempt, imported: form == 0 ? nil : try ClusterState(kind: form, &reader))
+        }
+    }
+}
+
+extension ClusterEvent {
+    package init(_ action: RemoteChange.Action) { self = .remote(RemoteChange(action: action)) }
+}

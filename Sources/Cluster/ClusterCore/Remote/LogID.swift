@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Bytes
+
+/// A partition, by the id of its topic.
+package struct LogID: Sendable, Hashable, Comparable {
+    package var topic: TopicID
+    package var partition: UInt32
+
+    package init(topic: TopicID, partition: UInt32) {
+        self.topic = topic
+        self.partition = partition
+    }
+
+    /// `TOPIC_ID-NUMBER`.
+    package var text: String { "\(topic.text)-\(partition)" }
+
+    /// Parses the ``text``; `nil` for any other.
+    package init?(text: Substring) {
+        let parts = text.split(separator: "-")
+        guard parts.count == 2, let topic = TopicID(text: String(parts[0])),
+            let partition = UInt32(parts[1])
+        else { return nil }
+        self.init(topic: topic, partition: partition)
+    }
+
+    package static func < (left: Self, right: Self) -> Bool {
+        left.topic == right.topic ? left.partition < right.partition : left.topic < right.topic
+    }
+
+    package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        self.init(topic: try reader.topicID(), partition: try reader.integer())
+    }
+
+    package func append(to bytes: inout [UInt8]) {
+        bytes.appendID(topic)
+        bytes.appendBigEndian(partition)
+    }
+}

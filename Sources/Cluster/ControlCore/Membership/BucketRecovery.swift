@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// The part of a recovery that takes partitions from the newest restore point, where that is ahead of
+/// every remaining replica.
+struct BucketRecovery {
+    /// Milliseconds in which the replicas are built; less than the caller waits.
+    private static let patience: Int64 = 20_000
+
+    let context: ControlContext
+    let proposals: Proposals
+
+    /// Continues with the cluster's newest point; `nil` if this server has no bucket, or that has none.
+    func newestPoint(then completion: @escaping Completion<RestoreSource?>) {
+        guard context.settings.remote != nil, let token = context.state.remote.token else {
+            return completion(.success(nil))
+        }
+        let cluster = context.clusterID
+        context.inBucket { bucket throws(BucketError) -> RestoreSource? in
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            try folder.checkIdentity(token: token)
+            guard let name = try folder.points().last else { return nil }
+            return RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
+        } then: { result in
+            let hint =
+                "Repeat the command, or restart this server without remote.bucket to do without it."
+            completion(result.mapError { Fault($0.code, $0.message, hint: hint) })
+        }
+    }
+
+    /// The row that a group without a majority continues from; `nil` if a replica has as much.
+    func row(of group: GroupID, in source: RestoreSource?, besides survivors: [Survivor])
+        -> PointRow?
+    {
+        guard let row = source?.rows[LogID(group)], let end = row.state?.tailEnd else { return nil }
+        switch Survivors.outlook(of: survivors) {
+        case .election, .damage: return nil
+        case .loss, .restoration:
+            // A replica with a later term has all entries of the point, or has been recovered since.
+            let areBehind = survivors.allSatisfy {
+                $0.lastTerm < row.lastTerm
+                    || $0.lastTerm <= row.term && $0.lastIndex < end.index.previous
+            }
+            return areBehind ? row : nil
+        }
+    }
+
+    /// Replaces the replicas of those groups that the point is ahead of; continues with the other groups.
+    func restore(
+        _ groups: [GroupID], from source: RestoreSource?, _ remains: MajorityRecovery.Remains,
+        then completion: @escaping Completion<[GroupID]>
+    ) {
+        let survivors = remains.mapValues { $0.map(\.survivor) }
+        let pending = Set(context.state.remote.restoration?.seeds.map(\.log.group) ?? [])
+        let taken = groups.filter { row(of: $0, in: source, besides: survivors[$0] ?? []) != nil }
+        guard let source, !taken.isEmpty else { return completion(.success(groups)) }
+        let begun = step(of: completion) { [context] (_: [ClusterOutcome]) in
+            context.wait(atMost: Self.patience) {
+                context.state.remote.restoration == nil
+            } then: { isDone in
+                let fault = Fault(
+                    .deadlineExceeded,
+                    "\(taken.count) partitions are still being read from the bucket")
+                completion(
+                    isDone ? .success(groups.filter { !taken.contains($0) }) : .failure(fault))
+            }
+        }
+        proposals.submit(
+            { state in
+                let servers = state.remote.restoration?.seeds.map(\.server) ?? []
+                if pending == Set(taken), servers.allSatisfy({ state.server($0) != nil }) {
+                    return []
+                }
+                let attempt = state.remote.attemptCount + 1
+                let seeds = taken.compactMap { group -> Restoration.Seed? in
+                    guard let placement = state.placement(of: group) else { return nil }
+                    let terms =
+                        (survivors[group] ?? []).map(\.term) + [
+                            context.view.leader(of: group)?.term ?? .zero
+                        ]
+                    return source.seed(
+                        of: LogID(group), on: placement.replicas[0].server,
+                        after: placement.assignment,
+                        known: terms.max() ?? .zero, attempt: attempt)
+                }
+                let restoration = Restoration(
+                    source: source.point.cluster, point: source.point.name, importsState: false,
+                    seeds: seeds)
+                return [ClusterEvent(.begin(attempt: attempt, restoration))]
+            }, then: begun)
+    }
+}

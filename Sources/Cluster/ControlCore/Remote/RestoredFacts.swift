@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import Bytes
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import GroupCore
+internal import HostCore
+internal import Participation
+internal import Records
+internal import TransactionCore
+
+/// The facts of a restore point that one partition of the topic of groups gets.
+///
+/// These are committed offsets, the start offsets of share groups, and transactions that are ending.
+/// Members, pending offsets and other transactional ids belong to clients of the lost cluster.
+struct RestoredFacts {
+    private typealias Fact = (key: [UInt8], value: [UInt8]?)
+
+    /// The size from which a batch is complete, in bytes.
+    private static let batchSize = 256 << 10
+
+    private let partition: Int
+    private let source: RestoreSource
+    private let bucket: any Bucket
+
+    init(of partition: Int, from source: RestoreSource, in bucket: any Bucket) {
+        (self.partition, self.source, self.bucket) = (partition, source, bucket)
+    }
+
+    /// Reads the facts, and passes them on in batches; blocks.
+    func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
+    {
+        var facts: [Fact] = []
+        for (key, value) in try replay(source.point.offsets) {
+            if let record = try restored(key, value) { facts.append((record.key, record.value)) }
+        }
+        for (key, value) in try replay(source.point.transactions) where try isEnding(key, value) {
+            facts.append((key, value))
+        }
+        var (builder, size) = (BatchBuilder(), 0)
+        for (number, fact) in facts.enumerated() {
+            builder.append(key: fact.key, value: fact.value, timestamp: now)
+            size += fact.key.count + (fact.value?.count ?? 0)
+            guard size >= Self.batchSize || number == facts.count - 1 else { continue }
+            try body(builder.finish())
+            size = 0
+        }
+    }
+
+    /// The facts that hold at the end of the partition's log, or of a standalone server's, by key.
+    private func replay(_ rows: [PointRow]) throws(Fault) -> [(key: [UInt8], value: [UInt8])] {
+        var facts: [[UInt8]: [UInt8]] = [:]
+        for row in rows where row.log.topic != GroupsTopic.id || row.log.partition == partition {
+            guard let state = row.state else { continue }
+            let archive = LogArchive(of: row.log, state, from: UncachedSource(bucket))
+            var tail = try onBucket { () throws(BucketError) in try TailReader(archive) }
+            while case let entries = try onBucket({ () throws(BucketError) in try tail.next() }),
+                !entries.isEmpty
+            {
+                for entry in entries where entry.kind == .batch {
+                    for record in try records(of: entry) { facts[record.key ?? []] = record.value }
+                }
+            }
+        }
+        return facts.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+    }
+
+    private func records(of entry: LogEntry) throws(Fault) -> [Record] {
+        do throws(BatchError) {
+            return try unsafe entry.payload.withBytes { bytes throws(BatchError) in
+                try unsafe RecordBatch.decode(bytes)
+            }
+        } catch {
+            throw Self.unknown
+        }
+    }
+
+    private static let unknown = Fault(
+        .unsupportedFormat,
+        "the restore point has a record of consumer groups in an unsupported format")
+
+    /// The fact of a group as the new cluster has it; `nil` if it has none.
+    private func restored(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> GroupRecord? {
+        // A malformed key is no record of a group either.
+        guard (try? TransactionState.id(inKey: key)) == nil else { return nil }
+        guard let record = try? GroupRecord(key: key, value: value) else { throw Self.unknown }
+        func isHere(_ group: String) -> Bool { GroupsTopic.partition(of: group) == partition }
+        switch record {
+        case .offset(let group, let partition, var committed?) where isHere(group):
+            guard let topic = source.point.state.topic(partition.topic),
+                [0, topic.id.number].contains(committed.topicID)
+            else { return nil }
+            let end = end(of: topic.id, partition.partition)
+            if committed.offset > end { (committed.offset, committed.leaderEpoch) = (end, -1) }
+            return .offset(group: group, partition, committed)
+        case .shareState(let group, let partition, let state?) where isHere(group):
+            let end = end(of: TopicID(number: partition.topicID), partition.partition)
+            return .shareState(
+                group: group, partition, ShareState(start: min(state.start, end.rawValue)))
+        case .consumerGroup(let group, let metadata) where metadata.isShare && isHere(group):
+            return record
+        default: return nil
+        }
+    }
+
+    private func end(of topic: TopicID, _ partition: Int32) -> Offset {
+        source.rows[LogID(topic: topic, partition: UInt32(truncatingIfNeeded: partition))]?.end
+            ?? .zero
+    }
+
+    private func isEnding(_ key: [UInt8], _ value: [UInt8]) throws(Fault) -> Bool {
+        do throws(ByteReader.Malformed) {
+            guard let id = try TransactionState.id(inKey: key) else { return false }
+            var reader = ByteReader(value)
+            return try TransactionState(&reader).ending != nil
+                && GroupsTopic.partition(of: id.text) == partition
+        } catch {
+            throw Self.unknown
+        }
+    }
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import Disk
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Builds the log of one seed from a restore point, before any replica opens it.
+///
+/// ```
+/// reset at the tiered end ─▶ entries of the tail ─▶ the only voter, in a new term ─▶ log start ─▶ archive
+/// ```
+///
+/// Entries keep their indexes, so the log continues the point's manifest and nothing is uploaded again.
+struct SeedBuilder: Sendable {
+    let seed: Restoration.Seed
+    let source: RestoreSource
+    /// Whether a log of consumer groups gets only the facts that hold in a new cluster.
+    let filtersGroups: Bool
+    let identity: NodeIdentity
+    let directory: DataDirectory
+    let now: Timestamp
+    let random: UInt64
+
+    private var members: [UInt8] {
+        Configuration(voters: [
+            ReplicaID(identity.server, of: identity.store, assignment: seed.assignment)
+        ])
+        .encoded
+    }
+
+    /// Blocks on the bucket and on the disk.
+    func run(_ bucket: any Bucket) throws(Fault) {
+        let folder = ReplicaFolder(
+            topic: seed.log.topic, partition: Int(seed.log.partition), assignment: seed.assignment)
+        try directory.build(folder) { path throws(Fault) in
+            let log = try onLog { () throws(LogError) in
+                try Log(
+                    directory: path, group: folder.topic.groupHash(partition: folder.partition),
+                    on: directory.fileSystem, settings: settings, now: now, seed: random)
+            }
+            if filtersGroups, seed.log.topic == GroupsTopic.id {
+                let facts = RestoredFacts(of: Int(seed.log.partition), from: source, in: bucket)
+                try beginTerm(of: log)
+                try facts.forEachBatch(at: now) { batch throws(Fault) in
+                    if let error = log.append([batch], now: now).failure { throw fault(error) }
+                }
+            } else if let state = source.rows[seed.log]?.state {
+                try replay(LogArchive(of: seed.log, state, from: UncachedSource(bucket)), into: log)
+            } else {
+                try beginTerm(of: log)
+            }
+            log.commit(upTo: log.lastIndex)
+            try onLog { () throws(LogError) in try log.close() }
+        }
+    }
+
+    private var settings: LogSettings {
+        var settings = LogSettings()
+        settings.commitRule = .byCaller
+        let state = source.point.state
+        settings.segmentSizeMax =
+            state.topic(id: seed.log.topic).map {
+                TopicDefaults(of: state, configured: TopicDefaults()).settings(of: $0).values
+                    .segmentBytes
+            } ?? GroupsTopic.segmentSize
+        return settings
+    }
+
+    private func replay(_ archive: LogArchive, into log: Log) throws(Fault) {
+        var tail = try onBucket { () throws(BucketError) in try TailReader(archive) }
+        var entries = try onBucket { () throws(BucketError) in try tail.next() }
+        let (state, end) = (archive.state, archive.state.end)
+        if end.index > LogIndex(1) {
+            // No replica compares the term before the first entry with that of the lost cluster.
+            try onLog { () throws(LogError) in
+                try log.reset(
+                    after: end.index.previous, term: entries.first?.term ?? Term(seed.term - 1),
+                    offset: end.offset, configuration: members, now: now)
+            }
+        }
+        while let first = entries.first {
+            guard first.baseOffset == log.nextOffset,
+                entries.allSatisfy({ $0.term < Term(seed.term) })
+            else {
+                throw Fault(
+                    .dataLoss, "the tail of \(seed.log.text) does not fit its restore point")
+            }
+            try onLog { () throws(LogError) in
+                try log.append(replicated: entries.map(Self.neutral)[...], now: now)
+                log.commit(upTo: log.lastIndex)
+                if log.needsBackgroundSync { try log.sync() }
+            }
+            entries = try onBucket { () throws(BucketError) in try tail.next() }
+        }
+        try beginTerm(of: log)
+        guard log.nextOffset == state.tailEnd.offset, log.lastIndex == state.tailEnd.index else {
+            throw Fault(
+                .dataLoss, "the tail of \(seed.log.text) ends elsewhere than its restore point")
+        }
+        try onLog { () throws(LogError) in
+            var state = state
+            state.start = min(max(state.start, log.agreedStart), log.nextOffset)
+            _ = try log.appendControl(.state, payload: state.payload, now: now)
+            if state.start > log.statedStart { _ = try log.appendStart(state.start, now: now) }
+        }
+    }
+
+    /// An entry as the new group has it: without the members and the archive of the lost one.
+    private static func neutral(_ entry: LogEntry) -> LogEntry {
+        guard entry.kind == .configuration || entry.kind == .state else { return entry }
+        return LogEntry(.noOp, term: entry.term, baseOffset: entry.baseOffset)
+    }
+
+    private func beginTerm(of log: Log) throws(Fault) {
+        log.beginTerm(Term(seed.term))
+        _ = try onLog { () throws(LogError) in
+            try log.appendControl(.configuration, payload: members, now: now)
+        }
+        log.commit(upTo: log.lastIndex)
+    }
+
+    private func fault(_ error: LogError) -> Fault { Fault(error, of: seed.log.text) }
+
+    private func onLog<Value>(_ body: () throws(LogError) -> Value) throws(Fault) -> Value {
+        try Result(catching: body).mapError(fault).get()
+    }
+}

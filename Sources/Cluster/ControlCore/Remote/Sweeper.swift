@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Replication
+
+/// Runs the controller's sweeps: decides between two rounds, and then deletes one log after the other.
+///
+/// A deposed controller may go on deleting, since garbage stays garbage.
+final class Sweeper {
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let watch: BucketWatch
+    private var isRunning = false
+    /// The state by which each log was last cleaned, so that an idle one causes no request.
+    private var cleaned: [LogID: ArchiveState] = [:]
+    private var cleanedClusters: [StoreID] = []
+
+    init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
+        (self.context, self.proposals, self.watch) = (context, proposals, watch)
+    }
+
+    /// Begins a sweep after a round, unless the last one is still deleting.
+    ///
+    /// - Parameter decided: Called once the next round may begin.
+    func begin(decided: @escaping () -> Void) {
+        guard !isRunning else { return decided() }
+        isRunning = true
+        let remote = context.state.remote
+        let failed: Completion<Void> = { [self] result in
+            decided()
+            end(result)
+        }
+        let listed = step(of: failed) { [self] (found: (sweep: Sweep, logs: [LogID])) in
+            // A topic that is created after this state has no folder in the listing.
+            proposals.catchUp(
+                then: step(of: failed) { [self] () throws(Fault) in
+                    let present = context.state.remote
+                    guard present.lastNumber == remote.lastNumber, !present.isDisputed,
+                        present.attemptCount == remote.attemptCount
+                    else { throw Proposals.noController }
+                    delete(found.logs, by: found.sweep)
+                    decided()
+                })
+        }
+        let sweep = Sweep(of: context.clusterID, remote)
+        context.run({ bucket throws(Fault) in try Self.prepare(sweep, in: bucket) }, then: listed)
+    }
+
+    private static func prepare(_ sweep: Sweep, in bucket: any Bucket) throws(Fault)
+        -> (sweep: Sweep, logs: [LogID])
+    {
+        var sweep = sweep
+        let heirs = try onBucket { () throws(BucketError) in try sweep.expirePoints(in: bucket) }
+        guard heirs.isEmpty else {
+            throw Fault(
+                .storageFailed,
+                "nothing is deleted in the bucket while other clusters use its objects: "
+                    + heirs.map(\.text).joined(separator: ", ")
+                    + "; run cordwood remote release for each that is gone")
+        }
+        return try onBucket { () throws(BucketError) in
+            try sweep.readPoints(in: bucket)
+            return (sweep, try sweep.logs(in: bucket))
+        }
+    }
+
+    private func delete(_ logs: [LogID], by sweep: Sweep) {
+        var topics = sweep.topics.union(context.state.topics.map(\.id))
+        if !context.settings.layout.hasPeers { topics.insert(GroupID.consumerGroups.topic) }
+        cleaned =
+            sweep.clusters == cleanedClusters
+            ? cleaned.filter { topics.contains($0.key.topic) } : [:]
+        cleanedClusters = sweep.clusters
+        let due = logs.filter {
+            !topics.contains($0.topic) || sweep.bounds[$0]?.lowest != cleaned[$0]
+        }
+        var (count, loss) = (0, Fault?.none)
+        let finish: Completion<Void> = { [self] result in
+            if count > 0 {
+                context.log(.notice, "deleted objects in the bucket", ["count": "\(count)"])
+            }
+            end(loss.map { .failure($0) } ?? result)
+        }
+        forEach(due[...], then: finish) { [self] log, done in
+            guard !context.state.remote.isDisputed else { return done(.failure(.disputed)) }
+            let isGone = !topics.contains(log.topic)
+            context.inBucket { bucket throws(BucketError) in
+                isGone ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
+            } then: { [self] result in
+                if case .failure(let fault) = result, fault.code == .dataLoss {
+                    // The other logs do not depend on this one's manifest.
+                    loss = fault
+                    return done(.success(()))
+                }
+                done(result.map { (count, cleaned[log]) = (count + $0, sweep.bounds[log]?.lowest) })
+            }
+        }
+    }
+
+    private func end(_ result: Result<Void, Fault>) {
+        isRunning = false
+        watch.note(result, of: .sweep)
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+package import CommitLog
+package import Faults
+internal import HostCore
+package import Records
+internal import Synchronization
+internal import Threading
+
+// Reads of the records that are only in the bucket, on threads that no local read needs.
+extension Partition {
+    /// Whether a read from an offset needs the bucket.
+    package func isArchived(_ offset: Offset) -> Bool {
+        published.withLock { offset < $0.localStart && $0.bounds?.contains(offset) == true }
+    }
+
+    /// Returns archived batches if they have been read; otherwise has them read, and tells a queue then.
+    ///
+    /// Never blocks.
+    package func takeArchived(
+        from offset: Offset, bytesMax: Int, isolation: Isolation, into memory: BatchMemory.Source,
+        orTell queue: ChangeQueue, slot: Int
+    ) throws(Fault) -> FetchedBatches? {
+        try takeArchived(from: offset, bytesMax: bytesMax, isolation: isolation, into: memory) {
+            queue.add(slot, isUrgent: true)?()
+        }
+    }
+
+    /// Like ``takeArchived(from:bytesMax:isolation:into:orTell:slot:)``, with a callback on any thread.
+    package func takeArchived(
+        from offset: Offset, bytesMax: Int, isolation: Isolation, into memory: BatchMemory.Source,
+        orCall wake: @escaping @Sendable () -> Void
+    ) throws(Fault) -> FetchedBatches? {
+        let snapshot = try snapshot()
+        guard let remote = disk.remote else {
+            return try readArchive(snapshot, from: offset, bytesMax: 1)
+        }
+        let size = min(bytesMax, RemoteFetches.bytesMax)
+        let key = RemoteFetches.Key(group: group, offset: offset)
+        // A read takes some more memory than it returns.
+        let result = remote.fetches.take(key, size: size + (16 << 10), waking: wake) {
+            Result { () throws(Fault) in
+                try self.readArchive(self.snapshot(), from: offset, bytesMax: size)
+            }
+        }
+        return try result?.get().copied(
+            from: offset, bytesMax: bytesMax, of: snapshot.limited(to: isolation), into: memory)
+    }
+
+    /// Reads archived batches; the task is suspended meanwhile.
+    func readArchived(
+        _ snapshot: LogSnapshot, from offset: Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source
+    ) async throws(Fault) -> FetchedBatches {
+        try await (disk.remote?.readers ?? disk.readers).run { () throws(Fault) in
+            try self.readArchive(
+                snapshot, from: offset, bytesMax: min(bytesMax, RemoteFetches.bytesMax)
+            )
+            .copied(from: offset, bytesMax: bytesMax, of: snapshot, into: memory)
+        }
+    }
+
+    private func readArchive(_ snapshot: LogSnapshot, from offset: Offset, bytesMax: Int)
+        throws(Fault) -> FetchedBatches
+    {
+        do throws(LogError) {
+            let found = try WholeLog(snapshot, of: LogID(group), from: disk.remote?.cache)
+                .read(from: offset, bytesMax: bytesMax)
+            published.withLock { published in
+                guard published.remoteDamage?.offsets.contains(offset.rawValue) == true else {
+                    return
+                }
+                published.remoteDamage = nil
+            }
+            return found
+        } catch {
+            throw readFault(for: error)
+        }
+    }
+
+    /// Runs a query on a reader thread, and again on one of the bucket's if it needs that.
+    func query<Value: Sendable>(
+        _ snapshot: LogSnapshot, _ body: @escaping @Sendable (WholeLog) throws(LogError) -> Value
+    ) async throws(Fault) -> Value {
+        let log = LogID(group)
+        let local = try await disk.readers.run {
+            Result { () throws(LogError) in try body(WholeLog(snapshot, of: log, from: nil)) }
+        }
+        guard case .failure(.unusable(WholeLog.path, _)) = local, let remote = disk.remote else {
+            return try local.mapError(readFault).get()
+        }
+        return try await remote.readers.run { () throws(Fault) in
+            try Result { () throws(LogError) in
+                try body(WholeLog(snapshot, of: log, from: remote.cache))
+            }
+            .mapError(self.readFault).get()
+        }
+    }
+
+    /// The object that a read has found missing or damaged, while its records are retained.
+    package var remoteDamage: Damage? { published.withLock { $0.retainedRemoteDamage } }
+}
+
+extension Partition.Published {
+    var retainedRemoteDamage: Damage? {
+        remoteDamage.flatMap { $0.offsets.upperBound > bounds?.lowerBound.rawValue ?? 0 ? $0 : nil }
+    }
+}

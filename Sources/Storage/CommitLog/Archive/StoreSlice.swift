@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import Disk
+package import Records
+
+/// Consecutive committed entries of one segment, which become one object.
+///
+/// Any thread may read them while the log continues.
+package struct StoreSlice: Sendable {
+    let segment: Segment
+    package let first: LogPosition
+    package let end: LogPosition
+    /// The time from which the age of the records is measured.
+    package let newestTime: Timestamp
+    let aborted: AbortedRanges
+
+    /// The most entries of an object's index.
+    private static let indexCountMax: UInt64 = 4096
+
+    /// Reads and checks all frames; blocks on the disk.
+    ///
+    /// - Throws: ``LogError/damaged(_:)`` unless the frames are valid, and exactly the slice's entries.
+    package func verify() throws(LogError) -> VerifiedSlice {
+        let (store, header) = (segment.store, segment.header)
+        let place = try onDisk { () throws(FileError) in try segment.place(of: first.index) }
+        let scanner = StoreScanner(
+            store, group: header.group, salt: header.salt, from: place.position, end: segment.size)
+        let interval = Int(max(4096, (segment.size - place.position) / Self.indexCountMax))
+        var writer: SliceDigest?
+        var next = first
+        while next < end {
+            let position = scanner.position
+            guard let (frame, after) = try scanner.nextFrame() else { throw damage(at: position) }
+            let isEarly = writer == nil && (!frame.kind.isEntry || after <= first)
+            guard !isEarly else { continue }
+            // Compaction may have merged the first entry into a skip that begins before it.
+            guard frame.firstIndex == next.index || writer == nil && frame.index < next.index else {
+                throw damage(at: position)
+            }
+            if writer == nil { writer = SliceDigest(from: frame, at: position, of: header) }
+            try onDisk { () throws(FileError) in
+                _ = try unsafe scanner.withBytes(at: position, count: frame.frameLength) {
+                    unsafe writer?.add(frame, $0, interval: interval)
+                }
+            }
+            next = after
+        }
+        guard let writer, next == end else { throw damage(at: scanner.position) }
+        return VerifiedSlice(writer, of: self)
+    }
+
+    func damage(at position: UInt64) -> LogError {
+        .damaged(
+            Damage(
+                offsets: 0..<0, path: segment.store.path, position: position,
+                reason: "entries \(first.index) to \(end.index.previous) cannot all be read"))
+    }
+}
+
+/// The checksums and the index of a slice's frames, as they are read.
+private struct SliceDigest {
+    private(set) var footer: SliceFooter
+    private(set) var builder: IndexBuilder
+    /// The position of the first frame in its store.
+    let start: UInt64
+    /// The size of the object's header and frames so far.
+    private(set) var size = 0
+    private(set) var lastTerm = Term.zero
+
+    init(from frame: FrameHeader, at position: UInt64, of header: StoreHeader) {
+        let own = StoreHeader(
+            group: header.group, salt: header.salt, baseOffset: frame.baseOffset,
+            baseIndex: frame.index, previous: nil, created: header.created)
+        (footer, start) = (SliceFooter(own), position)
+        builder = IndexBuilder(baseOffset: own.baseOffset, baseIndex: own.baseIndex)
+        unsafe own.encoded.withUnsafeBytes { unsafe hash($0) }
+    }
+
+    mutating func add(_ frame: FrameHeader, _ bytes: UnsafeRawBufferPointer, interval: Int) {
+        builder.note(frame, at: UInt64(size), interval: interval)
+        if frame.kind == .batch || frame.kind == .skip { lastTerm = frame.term }
+        unsafe hash(bytes)
+    }
+
+    private mutating func hash(_ bytes: UnsafeRawBufferPointer) {
+        var done = 0
+        while done < bytes.count {
+            let used = size % SliceFooter.blockSize
+            let count = min(bytes.count - done, SliceFooter.blockSize - used)
+            let seed = used == 0 ? 0 : footer.blockChecksums.removeLast()
+            let part = unsafe UnsafeRawBufferPointer(rebasing: bytes[done..<(done + count)])
+            unsafe footer.blockChecksums.append(CRC32C.checksum(part, seed: seed))
+            (done, size) = (done + count, size + count)
+        }
+    }
+}
+
+/// A slice whose frames were checked, with the content of its object.
+package struct VerifiedSlice {
+    private let slice: StoreSlice
+    private let start: UInt64
+    package let footer: SliceFooter
+    /// The size of the object's header and frames.
+    package let size: Int
+    /// The term of the last record; 0 without records.
+    package let lastTerm: Term
+    package let maxTimestamp: Timestamp
+
+    fileprivate init(_ digest: SliceDigest, of slice: StoreSlice) {
+        self.slice = slice
+        (start, size, lastTerm) = (digest.start, digest.size, digest.lastTerm)
+        maxTimestamp = digest.builder.maxTimestampOrNone
+        var footer = digest.footer
+        footer.index = digest.builder.index
+        for range in slice.aborted.all
+        where range.first < slice.end.offset && range.end > slice.first.offset {
+            footer.aborted.append(range)
+        }
+        self.footer = footer
+    }
+
+    /// Reads a block of the object again; throws if the bytes are no longer the verified ones.
+    package func block(_ number: Int) throws(LogError) -> [UInt8] {
+        let head = number == 0 ? footer.header.encoded : []
+        let from = number * SliceFooter.blockSize + head.count
+        let count = min((number + 1) * SliceFooter.blockSize, size) - from
+        let position = start + UInt64(from - StoreHeader.size)
+        let frames = try onDisk { () throws(FileError) in
+            try slice.segment.store.bytes(at: position, count: count)
+        }
+        let bytes = head.isEmpty ? frames : head + frames
+        guard frames.count == count, CRC32C.checksum(bytes) == footer.blockChecksums[number] else {
+            throw slice.damage(at: position)
+        }
+        return bytes
+    }
+}
+
+extension StoreScanner {
+    /// The next frame with a valid payload, and the position after it; `nil` at anything else.
+    func nextFrame() throws(LogError) -> (frame: FrameHeader, after: LogPosition)? {
+        try onDisk { () throws(FileError) in
+            guard case .frame(let frame) = try next() else { return nil }
+            guard frame.kind == .gap else {
+                return (frame, LogPosition(index: frame.nextIndex, offset: frame.endOffset))
+            }
+            let gap = try unsafe withBytes(
+                at: position - UInt64(frame.payloadLength), count: GapPayload.size
+            ) { unsafe GapPayload(reading: $0) }
+            return gap.map { (frame, LogPosition(index: $0.nextIndex, offset: $0.nextOffset)) }
+        }
+    }
+}

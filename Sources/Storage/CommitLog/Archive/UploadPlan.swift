@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import Records
+
+/// The next change of a log's archive: the entries to upload, and the ends that follow.
+package struct UploadPlan: Sendable {
+    /// The state that the upload continues; `nil` for the first.
+    package let base: ArchiveState?
+    /// The log start offset; objects before it leave the manifest.
+    package let start: Offset
+    package let segments: [StoreSlice]
+    package let end: LogPosition
+    /// Whether the tail objects of the base stay, as far as they reach beyond the end.
+    package let keepsTail: Bool
+    package let tail: [StoreSlice]
+    package let tailEnd: LogPosition
+    /// Whether the archive then has all entries that are committed now.
+    package let isWhole: Bool
+
+    /// Whether the base's manifest lists an object that stays.
+    package var needsManifest: Bool { keepsTail || base.map { start < $0.end.offset } ?? false }
+}
+
+extension Log {
+    /// The most segments of one upload, so that a backlog is committed in parts.
+    private static let uploadCountMax = 8
+
+    /// The position from which entries are in no segment object, and in the files.
+    private var untiered: LogPosition {
+        let first = LogPosition(index: firstIndex, offset: startOffset)
+        return max(archive?.end ?? first, first)
+    }
+
+    /// The closed segments that are due for an upload.
+    ///
+    /// The transactions in them have to be settled, since an object lists the aborted ones.
+    private var uploadable: Range<Int> {
+        guard isTiering else { return 0..<0 }
+        let first = untiered
+        let limit = min(commitIndex.next, transactions.entries.first?.index ?? .max)
+        let places = closed.indices
+        let start = places.partitionPoint { header(after: $0).start <= first }
+        return start..<max(start, places.partitionPoint { nextBaseIndex($0) <= limit })
+    }
+
+    /// Whether the manifest lists objects that retention or the settings have made obsolete.
+    private var hasObsoleteObjects: Bool {
+        guard let archive else { return false }
+        if let first = archive.prefixes.first { return first.end <= logStartOffset }
+        return settings.archive.mode == .deleting && archive.tailSize > 0
+    }
+
+    /// Whether the tail has to be written anew, from the files as they are.
+    ///
+    /// A tail that ends below the horizon may have a value whose tombstone is purged.
+    private var isTailOutdated: Bool {
+        guard let archive, archive.tailSize > 0 else { return false }
+        return horizon > archive.tailEnd.offset || archive.tailSize > 2 * size
+    }
+
+    /// Whether a restore from the archive would bring the records before an offset, and no deleted ones.
+    package func hasArchived(upTo end: Offset) -> Bool {
+        guard let archive else { return end == .zero }
+        let hasDeleted = archive.tailSize > 0 && archive.end.index < firstIndex
+        return archive.tailEnd.offset >= end && !hasDeleted && !isTailOutdated
+    }
+
+    /// The creation time of the oldest segment that waits for an upload; `nil` if no upload is due.
+    package var uploadNeed: Timestamp? {
+        if let first = uploadable.first { return closed[first].header.created }
+        return hasObsoleteObjects ? Timestamp.none : nil
+    }
+
+    /// The bytes of the closed segments that wait for their upload.
+    package var uploadBacklog: UInt64 {
+        isTiering ? size(from: untiered.offset) - active.size : 0
+    }
+
+    /// Plans an upload; `nil` while the log cannot have one.
+    ///
+    /// - Parameters:
+    ///   - withTail: Whether to upload all committed entries.
+    ///   - distrustsTail: Whether the tail objects so far cannot be found.
+    package func planUpload(withTail: Bool, distrustsTail: Bool, now: Timestamp) -> UploadPlan? {
+        guard state == .open, regions.isEmpty, isArchiveSettled else { return nil }
+        let (due, first) = (uploadable, untiered)
+        let end = due.prefix(Self.uploadCountMax).last.map { header(after: $0).start } ?? first
+        let isWhole = withTail && due.count <= Self.uploadCountMax
+        var tailStart = end
+        if let archive, archive.tailEnd > end, archive.tailSize > 0, !distrustsTail,
+            !(isWhole && isTailOutdated), settings.archive.mode != .deleting
+        {
+            tailStart = archive.tailEnd
+        }
+        let committed = LogPosition(index: commitIndex.next, offset: highWatermark)
+        let tailEnd = isWhole ? committed : tailStart
+        return UploadPlan(
+            base: archive, start: logStartOffset,
+            segments: slices(first..<end, isTail: false, now: now), end: end,
+            keepsTail: tailStart > end, tail: slices(tailStart..<tailEnd, isTail: true, now: now),
+            tailEnd: tailEnd, isWhole: isWhole)
+    }
+
+    /// The parts of the segments that have some entries.
+    private func slices(_ entries: Range<LogPosition>, isTail: Bool, now: Timestamp) -> [StoreSlice]
+    {
+        segments.enumerated().compactMap { number, segment in
+            let isClosed = number < closed.count
+            let first = max(entries.lowerBound, segment.header.start)
+            let end = min(
+                entries.upperBound, isClosed ? header(after: number).start : entries.upperBound)
+            guard first < end, isTail || end.offset > logStartOffset else { return nil }
+            return StoreSlice(
+                segment: segment, first: first, end: end,
+                newestTime: isClosed ? newestTime(of: number, now) : now,
+                aborted: isTail ? AbortedRanges() : transactions.aborted)
+        }
+    }
+}
