@@ -25,8 +25,11 @@ extension Partition {
         else {
             return start
         }
+        // The search never waits for the bucket.
+        let local = bounds.clamped(to: snapshot.localStart.rawValue..<Int64.max)
+        guard !local.isEmpty else { return start }
         return try await disk.readers.run { () throws(Fault) in
-            min(start, Offset(self.searchBack(for: count, in: bounds, isolation: isolation)))
+            min(start, Offset(self.searchBack(for: count, in: local, isolation: isolation)))
         }
     }
 

@@ -23,6 +23,7 @@ extension Partition {
     ///   - memory: Allocates the memory for the batches.
     /// - Returns: No batches if none follows. `nil` if the page cache lacks the
     ///   batches and the call may not block: repeat it on another thread (``onReaderThread(_:)``).
+    ///   Also `nil` for records that are only in the bucket, which ``read(from:bytesMax:)`` returns.
     /// - Throws: ``Faults/ErrorCode/offsetOutOfRange`` outside of the log,
     ///   ``Faults/ErrorCode/dataLoss`` for damaged records, but ``Faults/ErrorCode/notLeader`` while
     ///   they are being repaired from another replica.
@@ -302,7 +303,9 @@ extension Partition {
     ) throws(Fault) -> FetchedBatches {
         guard let found = try read(from: offset, bytesMax: bytesMax, mayBlock: true, into: memory)
         else {
-            preconditionFailure("a read that may block has a result")
+            throw Fault(
+                .invalidArgument, "\(name) has offset \(offset) only in object storage",
+                hint: "Read it with read(from:bytesMax:).")
         }
         return found
     }
