@@ -33,7 +33,8 @@ struct DebugVerifyCommand: Verb {
             "cordwood debug verify ./.cordwood-dev -o json",
             """
             DIR is a data directory, or the directory of one log in it. Stop the server first. \
-            Changes nothing. Exits with status 6 if records or files are damaged or missing.
+            Changes nothing. Exits with status 6 if records or files are damaged or missing. \
+            The bucket is not read: for a tiered log, START is the first offset on the disk.
             """))
 
     @Argument(help: "A data directory, or the directory of one log.", completion: .directory)

@@ -3,6 +3,7 @@
 internal import ArgumentParser
 internal import Bytes
 internal import CommitLog
+internal import Disk
 internal import Faults
 internal import PosixDisk
 
@@ -26,7 +27,12 @@ struct DebugDumpCommand: Verb {
         let file = file
         let listing = try await BlockingCalls(label: "dump").run {
             var rows: [[Listing.Field]] = []
-            try SegmentDump.dump(path: file, on: PosixFileSystem()) { rows.append(Self.fields($0)) }
+            let disk = PosixFileSystem()
+            try SegmentDump.dump(path: file, on: disk) { item in
+                // The dump has just read and verified the frame, and reports a file that fails.
+                rows.append(
+                    Self.fields(item) { try? disk.open(file, .read).bytes(at: $0, count: $1) })
+            }
             return Listing(rows)
         }
         try await session.output.write(listing.text(as: output.format))
@@ -39,7 +45,9 @@ struct DebugDumpCommand: Verb {
         }
     }
 
-    private static func fields(_ item: SegmentDump.Item) -> [Listing.Field] {
+    private static func fields(
+        _ item: SegmentDump.Item, read: (_ position: UInt64, _ count: Int) -> [UInt8]?
+    ) -> [Listing.Field] {
         switch item {
         case .header(let header):
             row(
@@ -55,7 +63,9 @@ struct DebugDumpCommand: Verb {
                 "\(frame.kind)", at: position, size: UInt64(frame.frameLength),
                 index: frame.index.rawValue, term: frame.term.rawValue,
                 offset: frame.baseOffset.rawValue, records: frame.recordCount,
-                note: batch.map(note) ?? "")
+                note: frame.kind == .state
+                    ? note(state: read(position + UInt64(FrameHeader.size), frame.payloadLength))
+                    : batch.map(note) ?? "")
         case .flaw(let reason, let position, let count):
             row("flaw", at: position, size: count, note: reason)
         }
@@ -71,6 +81,18 @@ struct DebugDumpCommand: Verb {
                 ? ", \(role) of producer \(batch.producerID), epoch \(batch.producerEpoch)" : "")
             + (isThinned
                 ? ", compacted to \(HumanText.noun(Int(batch.recordCount), "record"))" : "")
+    }
+
+    /// Describes the payload of a state entry.
+    static func note(state payload: [UInt8]?) -> String {
+        guard let state = payload.flatMap(ArchiveState.init(payload:)) else {
+            return "unknown state"
+        }
+        let serial = state.manifest.serial
+        return "archive: manifest \(serial.term.rawValue)-\(serial.sequence), "
+            + "start \(state.start.rawValue), tiered end \(state.end.offset.rawValue), "
+            + "uploaded end \(state.tailEnd.offset.rawValue), "
+            + HumanText.bytes(Double(state.size + state.tailSize))
     }
 
     private static func row(
