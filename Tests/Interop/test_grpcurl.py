@@ -25,7 +25,8 @@ METHODS = {
         "GetGroupSettings", "ConfigureGroup", "Heartbeat", "CommitOffsets", "FetchOffsets"},
     "cordwood.v1.ClusterService": {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
-        "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions"},
+        "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions",
+        "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir"},
     "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},
     "cordwood.v1.MemberService": {
         "ListMembers", "WatchMembers", "JoinMembers", "LeaveMembers", "ForceLeave", "SendEvent",

@@ -205,6 +205,33 @@ extension MetricDefinition {
         consumers. Reported by the leader, and absent while it is 0.
         """, "topic", "partition")
 
+    // MARK: Object storage
+
+    package static let remoteLossWindow = MetricDefinition(
+        "cordwood_remote_loss_window_seconds", .gauge,
+        """
+        Age of the oldest record that a restore from the newest point may lose; without a point, \
+        the server's uptime. Like all cordwood_remote metrics, absent without a bucket.
+        """)
+    package static let remotePointInterval = MetricDefinition(
+        "cordwood_remote_point_interval_seconds", .gauge, "The value of remote.point.interval.")
+    package static let remoteProblems = MetricDefinition(
+        "cordwood_remote_problems", .gauge,
+        "Current failures with the bucket, lost objects that reads have found, and 1 for a dispute."
+    )
+    package static let remoteBacklog = MetricDefinition(
+        "cordwood_remote_upload_backlog_bytes", .gauge,
+        "Closed segments that wait for their upload by this server.")
+    package static let remoteRequests = MetricDefinition(
+        "cordwood_remote_requests_total", .counter,
+        "Requests to the bucket, including retries: put, get, delete or list.", "call")
+    package static let remoteFailedAttempts = MetricDefinition(
+        "cordwood_remote_failed_attempts_total", .counter,
+        "Failed attempts to call the bucket, including those that a retry has made up for.")
+    package static let remoteBytes = MetricDefinition(
+        "cordwood_remote_bytes_total", .counter, "Bytes sent to or received from the bucket.",
+        "direction")
+
     // MARK: Limits
 
     package static let memoryLimit = MetricDefinition(
@@ -301,7 +328,9 @@ extension MetricDefinition {
             groupMaxLagSeconds, groupMembers, groupRebalancing, shareInFlight, shareFailedRecords,
             shareDeadLetters, sharePendingDeadLetters, transactions,
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
-            unstableRecords, memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
+            unstableRecords, remoteLossWindow, remotePointInterval, remoteProblems, remoteBacklog,
+            remoteRequests, remoteFailedAttempts, remoteBytes,
+            memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
             diskFree, diskSize, diskState,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
             processorTime, startTime, openFiles, openFilesMax,

@@ -29,7 +29,7 @@ package struct BucketError: Error, Sendable, Equatable, CustomStringConvertible 
     }
 
     package var reason: Reason
-    /// One line for an operator, which names the setting to check. It contains no secret.
+    /// One line for an operator, which names the setting to check and contains no secret.
     package var description: String
 
     package init(_ reason: Reason, _ description: String) {

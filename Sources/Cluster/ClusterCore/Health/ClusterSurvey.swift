@@ -58,6 +58,7 @@ public struct ClusterSurvey: Sendable, Equatable {
         judgeClientPorts(&health)
         health.problems += TopicSettingsReview(of: self).problems
         health.problems += ServerSettingsReview(of: self).problems
+        health.problems += BucketReview(of: self).problems
         health.problems =
             health.problems.filter { !$0.isWarning } + health.problems.filter(\.isWarning)
         return health

@@ -29,6 +29,9 @@ internal import Bytes
 ///      …  list of limits: text name, u16 percent in use, text remedy
 ///      …  list of failed issuers: text name, text reason, u8 1 if earlier keys are in use
 ///      …  list of share groups with blocked dead letters: text id, text reason
+///      …  1 if a bucket follows, else 0: i64 interval of points and i64 uptime in milliseconds,
+///         u64 bytes to upload, list of failures: text, list of lost objects: topic id,
+///         u32 partition, text
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -86,6 +89,7 @@ extension ServerReport {
             bytes.append(failure.hasKeys ? 1 : 0)
         }
         bytes.appendRefusals(deadLetterFailures.map { Refusal(name: $0.group, reason: $0.reason) })
+        bytes.appendBucket(bucket)
         return bytes
     }
 
@@ -133,6 +137,7 @@ extension ServerReport {
             deadLetterFailures = (reader.isAtEnd ? [] : try reader.refusals()).map {
                 DeadLetterFailure(group: $0.name, reason: $0.reason)
             }
+            bucket = reader.isAtEnd ? nil : try reader.bucket()
         } catch {
             return nil
         }
@@ -140,6 +145,16 @@ extension ServerReport {
 }
 
 extension [UInt8] {
+    fileprivate mutating func appendBucket(_ bucket: BucketReport?) {
+        append(bucket == nil ? 0 : 1)
+        guard let bucket else { return }
+        appendBigEndian(bucket.pointInterval)
+        appendBigEndian(bucket.uptime)
+        appendBigEndian(bucket.backlog)
+        appendList(bucket.failures) { $1.appendText($0.shortened) }
+        appendFailures(bucket.lostObjects)
+    }
+
     fileprivate mutating func appendFailures(_ failures: [ServerReport.Failure]) {
         appendList(failures) { failure, bytes in
             bytes.appendID(failure.topic)
@@ -157,6 +172,15 @@ extension [UInt8] {
 }
 
 extension ByteReader {
+    fileprivate mutating func bucket() throws(Malformed) -> BucketReport? {
+        guard try flag() else { return nil }
+        var bucket = BucketReport(pointInterval: try integer(), uptime: try integer())
+        bucket.backlog = try integer()
+        bucket.failures = try list { reader throws(Malformed) in try reader.text() }
+        bucket.lostObjects = try failures()
+        return bucket
+    }
+
     fileprivate mutating func failures() throws(Malformed) -> [ServerReport.Failure] {
         try list { reader throws(Malformed) in
             ServerReport.Failure(

@@ -154,6 +154,8 @@ public struct ServerReport: Sendable, Equatable {
     package var limits: [LimitUsage] = []
     package var issuerFailures: [IssuerFailure] = []
     package var deadLetterFailures: [DeadLetterFailure] = []
+    /// `nil` if neither the server nor its cluster has a bucket.
+    package var bucket: BucketReport?
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

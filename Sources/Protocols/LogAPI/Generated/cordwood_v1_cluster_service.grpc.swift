@@ -139,6 +139,58 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListRestorePoints" metadata.
+        public enum ListRestorePoints: Sendable {
+            /// Request type for "ListRestorePoints".
+            public typealias Input = Cordwood_V1_ListRestorePointsRequest
+            /// Response type for "ListRestorePoints".
+            public typealias Output = Cordwood_V1_ListRestorePointsResponse
+            /// Descriptor for "ListRestorePoints".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ListRestorePoints",
+                type: .unary
+            )
+        }
+        /// Namespace for "RestoreCluster" metadata.
+        public enum RestoreCluster: Sendable {
+            /// Request type for "RestoreCluster".
+            public typealias Input = Cordwood_V1_RestoreClusterRequest
+            /// Response type for "RestoreCluster".
+            public typealias Output = Cordwood_V1_RestoreClusterResponse
+            /// Descriptor for "RestoreCluster".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "RestoreCluster",
+                type: .unary
+            )
+        }
+        /// Namespace for "AdoptBucket" metadata.
+        public enum AdoptBucket: Sendable {
+            /// Request type for "AdoptBucket".
+            public typealias Input = Cordwood_V1_AdoptBucketRequest
+            /// Response type for "AdoptBucket".
+            public typealias Output = Cordwood_V1_AdoptBucketResponse
+            /// Descriptor for "AdoptBucket".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "AdoptBucket",
+                type: .unary
+            )
+        }
+        /// Namespace for "ReleaseHeir" metadata.
+        public enum ReleaseHeir: Sendable {
+            /// Request type for "ReleaseHeir".
+            public typealias Input = Cordwood_V1_ReleaseHeirRequest
+            /// Response type for "ReleaseHeir".
+            public typealias Output = Cordwood_V1_ReleaseHeirResponse
+            /// Descriptor for "ReleaseHeir".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ReleaseHeir",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.ClusterService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetClusterStatus.descriptor,
@@ -149,7 +201,11 @@ public enum Cordwood_V1_ClusterService: Sendable {
             BalanceReplicas.descriptor,
             ListPendingPartitions.descriptor,
             RecoverCluster.descriptor,
-            ListClients.descriptor
+            ListClients.descriptor,
+            ListRestorePoints.descriptor,
+            RestoreCluster.descriptor,
+            AdoptBucket.descriptor,
+            ReleaseHeir.descriptor
         ]
     }
 }
@@ -349,6 +405,81 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListClientsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListClientsResponse>
+
+        /// Handle the "ListRestorePoints" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the clusters in the server's bucket, with their newest restore points.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListRestorePointsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListRestorePointsResponse` messages.
+        func listRestorePoints(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListRestorePointsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListRestorePointsResponse>
+
+        /// Handle the "RestoreCluster" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+        /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+        /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_RestoreClusterRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_RestoreClusterResponse` messages.
+        func restoreCluster(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_RestoreClusterRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RestoreClusterResponse>
+
+        /// Handle the "AdoptBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+        /// > clusters that it was restored from. Their other restore points are deleted.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_AdoptBucketRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_AdoptBucketResponse` messages.
+        func adoptBucket(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_AdoptBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AdoptBucketResponse>
+
+        /// Handle the "ReleaseHeir" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ReleaseHeirRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ReleaseHeirResponse` messages.
+        func releaseHeir(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReleaseHeirRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse>
     }
 
     /// Service protocol for the "cordwood.v1.ClusterService" service.
@@ -532,6 +663,81 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ListClientsRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListClientsResponse>
+
+        /// Handle the "ListRestorePoints" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the clusters in the server's bucket, with their newest restore points.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListRestorePointsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListRestorePointsResponse` message.
+        func listRestorePoints(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListRestorePointsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListRestorePointsResponse>
+
+        /// Handle the "RestoreCluster" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+        /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+        /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RestoreClusterRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_RestoreClusterResponse` message.
+        func restoreCluster(
+            request: GRPCCore.ServerRequest<Cordwood_V1_RestoreClusterRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse>
+
+        /// Handle the "AdoptBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+        /// > clusters that it was restored from. Their other restore points are deleted.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_AdoptBucketResponse` message.
+        func adoptBucket(
+            request: GRPCCore.ServerRequest<Cordwood_V1_AdoptBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AdoptBucketResponse>
+
+        /// Handle the "ReleaseHeir" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ReleaseHeirResponse` message.
+        func releaseHeir(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ReleaseHeirRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.ClusterService" service.
@@ -713,6 +919,81 @@ extension Cordwood_V1_ClusterService {
             request: Cordwood_V1_ListClientsRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ListClientsResponse
+
+        /// Handle the "ListRestorePoints" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the clusters in the server's bucket, with their newest restore points.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListRestorePointsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListRestorePointsResponse` to respond with.
+        func listRestorePoints(
+            request: Cordwood_V1_ListRestorePointsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListRestorePointsResponse
+
+        /// Handle the "RestoreCluster" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+        /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+        /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_RestoreClusterRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_RestoreClusterResponse` to respond with.
+        func restoreCluster(
+            request: Cordwood_V1_RestoreClusterRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_RestoreClusterResponse
+
+        /// Handle the "AdoptBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+        /// > clusters that it was restored from. Their other restore points are deleted.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_AdoptBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_AdoptBucketResponse` to respond with.
+        func adoptBucket(
+            request: Cordwood_V1_AdoptBucketRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_AdoptBucketResponse
+
+        /// Handle the "ReleaseHeir" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ReleaseHeirRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ReleaseHeirResponse` to respond with.
+        func releaseHeir(
+            request: Cordwood_V1_ReleaseHeirRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ReleaseHeirResponse
     }
 }
 
@@ -819,6 +1100,50 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ListRestorePoints.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListRestorePointsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListRestorePointsResponse>(),
+            handler: { request, context in
+                try await self.listRestorePoints(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.RestoreCluster.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RestoreClusterRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RestoreClusterResponse>(),
+            handler: { request, context in
+                try await self.restoreCluster(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.AdoptBucket.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AdoptBucketRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AdoptBucketResponse>(),
+            handler: { request, context in
+                try await self.adoptBucket(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ReleaseHeir.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReleaseHeirRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReleaseHeirResponse>(),
+            handler: { request, context in
+                try await self.releaseHeir(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -918,6 +1243,50 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListClientsResponse> {
         let response = try await self.listClients(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func listRestorePoints(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListRestorePointsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListRestorePointsResponse> {
+        let response = try await self.listRestorePoints(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func restoreCluster(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_RestoreClusterRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RestoreClusterResponse> {
+        let response = try await self.restoreCluster(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func adoptBucket(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_AdoptBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AdoptBucketResponse> {
+        let response = try await self.adoptBucket(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func releaseHeir(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReleaseHeirRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse> {
+        let response = try await self.releaseHeir(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -1038,6 +1407,58 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListClientsResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ListClientsResponse>(
             message: try await self.listClients(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listRestorePoints(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListRestorePointsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListRestorePointsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListRestorePointsResponse>(
+            message: try await self.listRestorePoints(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func restoreCluster(
+        request: GRPCCore.ServerRequest<Cordwood_V1_RestoreClusterRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse>(
+            message: try await self.restoreCluster(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func adoptBucket(
+        request: GRPCCore.ServerRequest<Cordwood_V1_AdoptBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AdoptBucketResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_AdoptBucketResponse>(
+            message: try await self.adoptBucket(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func releaseHeir(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ReleaseHeirRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>(
+            message: try await self.releaseHeir(
                 request: request.message,
                 context: context
             ),
@@ -1272,6 +1693,101 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListClientsResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListClientsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListRestorePoints" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the clusters in the server's bucket, with their newest restore points.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListRestorePointsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListRestorePointsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListRestorePointsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listRestorePoints<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListRestorePointsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListRestorePointsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListRestorePointsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListRestorePointsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "RestoreCluster" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+        /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+        /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RestoreClusterRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_RestoreClusterRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_RestoreClusterResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func restoreCluster<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_RestoreClusterRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_RestoreClusterRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_RestoreClusterResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RestoreClusterResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "AdoptBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+        /// > clusters that it was restored from. Their other restore points are deleted.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AdoptBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AdoptBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func adoptBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AdoptBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AdoptBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AdoptBucketResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AdoptBucketResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ReleaseHeir" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReleaseHeirRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReleaseHeirResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func releaseHeir<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReleaseHeirRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReleaseHeirRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReleaseHeirResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -1608,6 +2124,145 @@ extension Cordwood_V1_ClusterService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "ListRestorePoints" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the clusters in the server's bucket, with their newest restore points.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListRestorePointsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListRestorePointsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListRestorePointsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listRestorePoints<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListRestorePointsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListRestorePointsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListRestorePointsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListRestorePointsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ListRestorePoints.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "RestoreCluster" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+        /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+        /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RestoreClusterRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_RestoreClusterRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_RestoreClusterResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func restoreCluster<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_RestoreClusterRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_RestoreClusterRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_RestoreClusterResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RestoreClusterResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.RestoreCluster.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "AdoptBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+        /// > clusters that it was restored from. Their other restore points are deleted.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AdoptBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AdoptBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func adoptBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AdoptBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AdoptBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AdoptBucketResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AdoptBucketResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.AdoptBucket.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ReleaseHeir" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReleaseHeirRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReleaseHeirResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func releaseHeir<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReleaseHeirRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReleaseHeirRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReleaseHeirResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ReleaseHeir.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -1878,6 +2533,125 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListClientsRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListClientsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListRestorePoints" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the clusters in the server's bucket, with their newest restore points.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListRestorePointsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listRestorePoints<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListRestorePointsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListRestorePointsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listRestorePoints(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListRestorePointsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListRestorePointsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RestoreCluster" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+    /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+    /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_RestoreClusterRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func restoreCluster<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_RestoreClusterRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RestoreClusterResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.restoreCluster(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RestoreClusterRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RestoreClusterResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AdoptBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+    /// > clusters that it was restored from. Their other restore points are deleted.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func adoptBucket<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_AdoptBucketRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AdoptBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.adoptBucket(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AdoptBucketRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AdoptBucketResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReleaseHeir" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Declares that a cluster that was restored from this one no longer needs its objects.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func releaseHeir<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ReleaseHeirRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.releaseHeir(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReleaseHeirRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReleaseHeirResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -2186,6 +2960,141 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             metadata: metadata
         )
         return try await self.listClients(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListRestorePoints" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the clusters in the server's bucket, with their newest restore points.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listRestorePoints<Result>(
+        _ message: Cordwood_V1_ListRestorePointsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListRestorePointsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListRestorePointsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listRestorePoints(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RestoreCluster" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what a restore point brings back. If the request confirms that, this cluster, which must
+    /// > be new, begins to restore it; `GetClusterStatus` shows the progress. Repeating the request
+    /// > resumes the restore. At its end the point's users and access rules replace those of this cluster.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func restoreCluster<Result>(
+        _ message: Cordwood_V1_RestoreClusterRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RestoreClusterResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_RestoreClusterRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.restoreCluster(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AdoptBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
+    /// > clusters that it was restored from. Their other restore points are deleted.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func adoptBucket<Result>(
+        _ message: Cordwood_V1_AdoptBucketRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AdoptBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_AdoptBucketRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.adoptBucket(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReleaseHeir" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Declares that a cluster that was restored from this one no longer needs its objects.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func releaseHeir<Result>(
+        _ message: Cordwood_V1_ReleaseHeirRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ReleaseHeirRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.releaseHeir(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -148,6 +148,41 @@ public nonisolated struct Cordwood_V1_Partition: Sendable {
   /// The names of the `replicas` that are in sync.
   public var inSyncReplicas: [String] = []
 
+  /// Its division between the disk and the bucket. Absent if nothing of it was ever uploaded.
+  public var tiers: Cordwood_V1_PartitionTiers {
+    get {_tiers ?? Cordwood_V1_PartitionTiers()}
+    set {_tiers = newValue}
+  }
+  /// Returns true if `tiers` has been explicitly set.
+  public var hasTiers: Bool {self._tiers != nil}
+  /// Clears the value of `tiers`. Subsequent reads from it will return its default value.
+  public mutating func clearTiers() {self._tiers = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _tiers: Cordwood_V1_PartitionTiers? = nil
+}
+
+/// The division of a partition between its leader's disk and the bucket.
+public nonisolated struct Cordwood_V1_PartitionTiers: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The first offset on the disk. Earlier records are read from the bucket.
+  public var localStartOffset: Int64 = 0
+
+  /// The offset after the records that can be read from the bucket.
+  public var tieredEndOffset: Int64 = 0
+
+  /// The offset after all uploaded records, including those that only a restore reads.
+  public var uploadedEndOffset: Int64 = 0
+
+  /// The size of its current objects, in bytes.
+  public var remoteBytes: Int64 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -277,11 +312,22 @@ public nonisolated struct Cordwood_V1_DescribeTopicResponse: Sendable {
   /// The partitions, sorted by number.
   public var partitions: [Cordwood_V1_Partition] = []
 
+  /// The cluster's newest restore point. Absent without one, or without `remote.storage.enable`.
+  public var newestPoint: Cordwood_V1_RestorePoint {
+    get {_newestPoint ?? Cordwood_V1_RestorePoint()}
+    set {_newestPoint = newValue}
+  }
+  /// Returns true if `newestPoint` has been explicitly set.
+  public var hasNewestPoint: Bool {self._newestPoint != nil}
+  /// Clears the value of `newestPoint`. Subsequent reads from it will return its default value.
+  public mutating func clearNewestPoint() {self._newestPoint = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _topic: Cordwood_V1_Topic? = nil
+  fileprivate var _newestPoint: Cordwood_V1_RestorePoint? = nil
 }
 
 /// The settings to change.
@@ -633,7 +679,7 @@ nonisolated extension Cordwood_V1_Setting: SwiftProtobuf.Message, SwiftProtobuf.
 
 nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Partition"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0\u{3}clean_offset\0\u{1}leader\0\u{3}in_sync_replicas\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{3}log_start_offset\0\u{3}high_watermark\0\u{3}size_bytes\0\u{3}segment_count\0\u{1}state\0\u{1}damaged\0\u{3}leader_address\0\u{1}replicas\0\u{3}clean_offset\0\u{1}leader\0\u{3}in_sync_replicas\0\u{1}tiers\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -653,12 +699,17 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
       case 10: try { try decoder.decodeSingularInt64Field(value: &self.cleanOffset) }()
       case 11: try { try decoder.decodeSingularStringField(value: &self.leader) }()
       case 12: try { try decoder.decodeRepeatedStringField(value: &self.inSyncReplicas) }()
+      case 13: try { try decoder.decodeSingularMessageField(value: &self._tiers) }()
       default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.number != 0 {
       try visitor.visitSingularInt32Field(value: self.number, fieldNumber: 1)
     }
@@ -695,6 +746,9 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if !self.inSyncReplicas.isEmpty {
       try visitor.visitRepeatedStringField(value: self.inSyncReplicas, fieldNumber: 12)
     }
+    try { if let v = self._tiers {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -711,6 +765,52 @@ nonisolated extension Cordwood_V1_Partition: SwiftProtobuf.Message, SwiftProtobu
     if lhs.cleanOffset != rhs.cleanOffset {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.inSyncReplicas != rhs.inSyncReplicas {return false}
+    if lhs._tiers != rhs._tiers {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PartitionTiers: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PartitionTiers"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}local_start_offset\0\u{3}tiered_end_offset\0\u{3}uploaded_end_offset\0\u{3}remote_bytes\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.localStartOffset) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.tieredEndOffset) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.uploadedEndOffset) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.remoteBytes) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.localStartOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.localStartOffset, fieldNumber: 1)
+    }
+    if self.tieredEndOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.tieredEndOffset, fieldNumber: 2)
+    }
+    if self.uploadedEndOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.uploadedEndOffset, fieldNumber: 3)
+    }
+    if self.remoteBytes != 0 {
+      try visitor.visitSingularInt64Field(value: self.remoteBytes, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PartitionTiers, rhs: Cordwood_V1_PartitionTiers) -> Bool {
+    if lhs.localStartOffset != rhs.localStartOffset {return false}
+    if lhs.tieredEndOffset != rhs.tieredEndOffset {return false}
+    if lhs.uploadedEndOffset != rhs.uploadedEndOffset {return false}
+    if lhs.remoteBytes != rhs.remoteBytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -922,7 +1022,7 @@ nonisolated extension Cordwood_V1_DescribeTopicRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".DescribeTopicResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0\u{3}newest_point\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -932,6 +1032,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._topic) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._newestPoint) }()
       default: break
       }
     }
@@ -948,12 +1049,16 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
     if !self.partitions.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 2)
     }
+    try { if let v = self._newestPoint {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_DescribeTopicResponse, rhs: Cordwood_V1_DescribeTopicResponse) -> Bool {
     if lhs._topic != rhs._topic {return false}
     if lhs.partitions != rhs.partitions {return false}
+    if lhs._newestPoint != rhs._newestPoint {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -81,6 +81,7 @@ extension Cordwood_V1_RecoverClusterResponse {
                 $0.source = Int32(clamping: loss.source ?? 0)
                 $0.endOffset = loss.end
                 $0.damaged = loss.isDamaged
+                $0.fromBucket = loss.isFromBucket
             }
         }
     }

@@ -10,6 +10,9 @@ internal import SwiftProtobuf
 
 /// cordwood.v1.ClusterService: shows the state of the cluster, and operates its servers.
 struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
+    /// The restore points of each cluster that a request gets by default, and at most.
+    private static let (pointCount, pointsMax) = (10, 1000)
+
     private let serviceContext: ServiceContext
 
     init(_ serviceContext: ServiceContext) {
@@ -34,8 +37,13 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_GetClusterStatusRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_GetClusterStatusResponse> {
         try await answer {
-            let survey = try await broker(for: .describe, request.metadata, context).survey()
-            return Cordwood_V1_GetClusterStatusResponse(survey)
+            let broker = try broker(for: .describe, request.metadata, context)
+            let survey = await broker.survey()
+            var response = Cordwood_V1_GetClusterStatusResponse(survey)
+            if let remote = Cordwood_V1_RemoteStatus(survey, at: broker) {
+                response.remote = remote
+            }
+            return response
         }
     }
 
@@ -194,6 +202,62 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
                 $0.moves = moves.map(Cordwood_V1_ReplicaMove.init)
                 $0.begun = Int32(clamping: begun)
             }
+        }
+    }
+
+    // MARK: The bucket
+
+    func listRestorePoints(
+        request: ServerRequest<Cordwood_V1_ListRestorePointsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListRestorePointsResponse> {
+        try await answer {
+            let broker = try broker(for: .describe, request.metadata, context)
+            let (text, limit) = (request.message.cluster, Int(request.message.limit))
+            guard 0...Self.pointsMax ~= limit else {
+                throw Fault(
+                    .invalidArgument, "the limit must be 1 to \(Self.pointsMax), not \(limit)")
+            }
+            let listings = try await broker.restorePoints(
+                of: text.isEmpty ? nil : try StoreID(cluster: text),
+                limit: limit == 0 ? Self.pointCount : limit)
+            return .with { $0.clusters = listings.map { .init($0, at: broker) } }
+        }
+    }
+
+    func restoreCluster(
+        request: ServerRequest<Cordwood_V1_RestoreClusterRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_RestoreClusterResponse> {
+        try await answer {
+            let message = request.message
+            let point = message.hasPoint ? message.point : nil
+            let change = AuditChange(
+                "restore cluster \(message.cluster)" + (point.map { " from point \($0)" } ?? "")
+            ).dryRun(!message.confirmed)
+            let admin = try admin(for: change, request.metadata, context)
+            let plan = try await admin.restore(
+                StoreID(cluster: message.cluster), point: point, isConfirmed: message.confirmed)
+            return Cordwood_V1_RestoreClusterResponse(plan, at: admin.wallTime)
+        }
+    }
+
+    func adoptBucket(
+        request: ServerRequest<Cordwood_V1_AdoptBucketRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_AdoptBucketResponse> {
+        try await answer {
+            try await admin(for: AuditChange("adopt bucket"), request.metadata, context)
+                .adoptBucket()
+            return Cordwood_V1_AdoptBucketResponse()
+        }
+    }
+
+    func releaseHeir(
+        request: ServerRequest<Cordwood_V1_ReleaseHeirRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ReleaseHeirResponse> {
+        try await answer {
+            let change = AuditChange("release heir \(request.message.cluster)")
+            let admin = try admin(for: change, request.metadata, context)
+            try await admin.release(heir: StoreID(cluster: request.message.cluster))
+            return Cordwood_V1_ReleaseHeirResponse()
         }
     }
 }

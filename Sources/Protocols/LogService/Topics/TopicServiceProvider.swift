@@ -74,6 +74,9 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
                 addReplicas(of: partition, in: topic, to: &message)
                 response.partitions.append(message)
             }
+            if let (point, now) = broker.newestPoint(of: topic) {
+                response.newestPoint = .init(point, at: now)
+            }
             return response
         }
     }
@@ -231,6 +234,7 @@ extension Cordwood_V1_Partition {
         sizeBytes = Int64(clamping: partition.sizeBytes)
         segmentCount = Int32(clamping: partition.segmentCount)
         cleanOffset = partition.cleanOffset.rawValue
+        if let found = partition.tiers { tiers = .init(found) }
         state = partition.state
         damaged = partition.damaged.map { range in
             .with {

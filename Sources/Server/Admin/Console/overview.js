@@ -4,7 +4,7 @@
 import { follow } from "./api.js";
 import { Division, Meter, Sparkline, TimeChart } from "./charts.js";
 import { live, serverName, STAGES, watch } from "./figures.js";
-import { bytes, number, short, span } from "./format.js";
+import { bytes, number, rough, short, span } from "./format.js";
 import { commands, h, Part, part, Rows, say } from "./dom.js";
 import { load, use } from "./servers.js";
 import { groupTable } from "./group-table.js";
@@ -34,7 +34,14 @@ function details(status) {
   const restart = status.restart_allowed
     ? "It is safe to restart one server."
     : "Do not restart another server now.";
-  return [held, ...lacks, status.servers > 1 ? restart : ""].join(" ");
+  return [held, ...lacks, status.servers > 1 ? restart : "", bucket(status.remote)].join(" ").trimEnd();
+}
+
+function bucket(remote) {
+  if (!remote) return "";
+  const { newest_point: point, topics_not_uploaded: { length } } = remote;
+  const age = point ? `The newest restore point is ${rough(point.age_ms)} old.` : "There is no restore point.";
+  return length ? `${age} Not uploaded to the bucket: ${number(length, "topic")}.` : age;
 }
 
 const problem = ({ severity, message, remedy }) =>

@@ -6,15 +6,18 @@ import { TimeChart } from "./charts.js";
 import { DataTable, showFacts } from "./data-table.js";
 import { h, Part, part } from "./dom.js";
 import { live, Track, watch } from "./figures.js";
-import { bytes, count, setting, short, span } from "./format.js";
+import { bytes, count, rough, setting, short, span } from "./format.js";
 import { groupTable } from "./group-table.js";
 import { may } from "./session.js";
 
 /**
  * A standalone server lists no replicas. The offsets are -1 if no replica is reachable.
+ * @typedef {{local_start_offset: number, tiered_end_offset: number, uploaded_end_offset: number,
+ *   remote_bytes: number}} Tiers
  * @typedef {{number: number, log_start_offset: number, high_watermark: number, size_bytes: number,
- *   state: string, leader: string, replicas: string[], in_sync_replicas: string[]}} Partition
- * @typedef {{topic: {settings: import("./settings.js").Setting[]}, partitions: Partition[]}} Description
+ *   state: string, leader: string, replicas: string[], in_sync_replicas: string[], tiers?: Tiers}} Partition
+ * @typedef {{topic: {settings: import("./settings.js").Setting[]}, partitions: Partition[],
+ *   newest_point?: {age_ms: number}}} Description
  */
 
 /** @param {Partition} partition */
@@ -49,8 +52,17 @@ const COLUMNS = [
   ["Status", status, "nowrap"],
 ];
 
+/** @type {import("./data-table.js").Column<{number: number} & Tiers>[]} */
+const TIERS = [
+  ["Partition", ({ number }) => number],
+  ["Local start", (each) => count(each.local_start_offset), "number"],
+  ["Tiered end", (each) => count(each.tiered_end_offset), "number"],
+  ["Uploaded end", (each) => count(each.uploaded_end_offset), "number"],
+  ["Remote size", (each) => bytes(each.remote_bytes), "number"],
+];
+
 /** @param {Description} description */
-function facts({ topic, partitions }) {
+function facts({ topic, partitions, newest_point: point }) {
   const values = new Map(topic.settings.map(({ name, value }) => [name, value]));
   const policy = values.get("cleanup.policy"), bound = partitions.every(isKnown) ? "" : "≥ ";
   const limits = [["retention.ms", ""], ["retention.bytes", " per partition"]]
@@ -63,6 +75,7 @@ function facts({ topic, partitions }) {
     Size: bound + bytes(partitions.reduce((sum, each) => sum + each.size_bytes, 0)),
     "Cleanup policy": policy,
     Retention: policy && (limits.join(" or ") || "unlimited"),
+    "Newest restore point": point ? `${rough(point.age_ms)} old` : undefined,
   };
 }
 
@@ -99,6 +112,9 @@ export function partitions(view, name, signal) {
   const list = new Part("Partitions", { class: "bare" });
   const table = new DataTable("Partitions", ({ number }) => String(number), COLUMNS);
   list.body.append(table.node);
+  const remote = new Part("Object storage", { class: "bare" });
+  const archives = new DataTable("Object storage", ({ number }) => String(number), TIERS);
+  remote.body.append(archives.node);
   const traffic = may("DESCRIBE") ? throughput(name, signal) : "";
   content.body.append(summary, h(traffic ? "div.grid" : "div", traffic, groupTable(signal, name)), list.node);
   view.append(content.node);
@@ -106,5 +122,10 @@ export function partitions(view, name, signal) {
     content.say("");
     showFacts(summary, facts(description));
     table.show(description.partitions);
+    const archived = description.partitions.flatMap(({ number, tiers }) => (tiers ? [{ number, ...tiers }] : []));
+    archives.show(archived);
+    remote.say("Offsets before the local start are read from the bucket. Only a restore reads beyond the tiered end.");
+    if (archived.length === 0) remote.node.remove();
+    else if (!remote.node.isConnected) list.node.after(remote.node);
   });
 }

@@ -3162,7 +3162,7 @@ export function messages(view, name, signal, query) {
 """#),
         ConsoleFile(
             path: "/console/overview.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""0a767e867edfd1fe""#,
+            etag: #""bdc7fe0633698c3b""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first page: is the cluster well, and if not, what helps.
@@ -3170,7 +3170,7 @@ export function messages(view, name, signal, query) {
 import { follow } from "./api.js";
 import { Division, Meter, Sparkline, TimeChart } from "./charts.js";
 import { live, serverName, STAGES, watch } from "./figures.js";
-import { bytes, number, short, span } from "./format.js";
+import { bytes, number, rough, short, span } from "./format.js";
 import { commands, h, Part, part, Rows, say } from "./dom.js";
 import { load, use } from "./servers.js";
 import { groupTable } from "./group-table.js";
@@ -3200,7 +3200,14 @@ function details(status) {
   const restart = status.restart_allowed
     ? "It is safe to restart one server."
     : "Do not restart another server now.";
-  return [held, ...lacks, status.servers > 1 ? restart : ""].join(" ");
+  return [held, ...lacks, status.servers > 1 ? restart : "", bucket(status.remote)].join(" ").trimEnd();
+}
+
+function bucket(remote) {
+  if (!remote) return "";
+  const { newest_point: point, topics_not_uploaded: { length } } = remote;
+  const age = point ? `The newest restore point is ${rough(point.age_ms)} old.` : "There is no restore point.";
+  return length ? `${age} Not uploaded to the bucket: ${number(length, "topic")}.` : age;
 }
 
 const problem = ({ severity, message, remedy }) =>
@@ -3458,7 +3465,7 @@ export function overview(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/console/partitions.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""cdb4e7fd4f30cfd2""#,
+            etag: #""c7cb7b1a80e89699""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The first tab of a topic: offsets and replicas of its partitions, its consumer groups and its throughput.
@@ -3468,15 +3475,18 @@ import { TimeChart } from "./charts.js";
 import { DataTable, showFacts } from "./data-table.js";
 import { h, Part, part } from "./dom.js";
 import { live, Track, watch } from "./figures.js";
-import { bytes, count, setting, short, span } from "./format.js";
+import { bytes, count, rough, setting, short, span } from "./format.js";
 import { groupTable } from "./group-table.js";
 import { may } from "./session.js";
 
 /**
  * A standalone server lists no replicas. The offsets are -1 if no replica is reachable.
+ * @typedef {{local_start_offset: number, tiered_end_offset: number, uploaded_end_offset: number,
+ *   remote_bytes: number}} Tiers
  * @typedef {{number: number, log_start_offset: number, high_watermark: number, size_bytes: number,
- *   state: string, leader: string, replicas: string[], in_sync_replicas: string[]}} Partition
- * @typedef {{topic: {settings: import("./settings.js").Setting[]}, partitions: Partition[]}} Description
+ *   state: string, leader: string, replicas: string[], in_sync_replicas: string[], tiers?: Tiers}} Partition
+ * @typedef {{topic: {settings: import("./settings.js").Setting[]}, partitions: Partition[],
+ *   newest_point?: {age_ms: number}}} Description
  */
 
 /** @param {Partition} partition */
@@ -3511,8 +3521,17 @@ const COLUMNS = [
   ["Status", status, "nowrap"],
 ];
 
+/** @type {import("./data-table.js").Column<{number: number} & Tiers>[]} */
+const TIERS = [
+  ["Partition", ({ number }) => number],
+  ["Local start", (each) => count(each.local_start_offset), "number"],
+  ["Tiered end", (each) => count(each.tiered_end_offset), "number"],
+  ["Uploaded end", (each) => count(each.uploaded_end_offset), "number"],
+  ["Remote size", (each) => bytes(each.remote_bytes), "number"],
+];
+
 /** @param {Description} description */
-function facts({ topic, partitions }) {
+function facts({ topic, partitions, newest_point: point }) {
   const values = new Map(topic.settings.map(({ name, value }) => [name, value]));
   const policy = values.get("cleanup.policy"), bound = partitions.every(isKnown) ? "" : "≥ ";
   const limits = [["retention.ms", ""], ["retention.bytes", " per partition"]]
@@ -3525,6 +3544,7 @@ function facts({ topic, partitions }) {
     Size: bound + bytes(partitions.reduce((sum, each) => sum + each.size_bytes, 0)),
     "Cleanup policy": policy,
     Retention: policy && (limits.join(" or ") || "unlimited"),
+    "Newest restore point": point ? `${rough(point.age_ms)} old` : undefined,
   };
 }
 
@@ -3561,6 +3581,9 @@ export function partitions(view, name, signal) {
   const list = new Part("Partitions", { class: "bare" });
   const table = new DataTable("Partitions", ({ number }) => String(number), COLUMNS);
   list.body.append(table.node);
+  const remote = new Part("Object storage", { class: "bare" });
+  const archives = new DataTable("Object storage", ({ number }) => String(number), TIERS);
+  remote.body.append(archives.node);
   const traffic = may("DESCRIBE") ? throughput(name, signal) : "";
   content.body.append(summary, h(traffic ? "div.grid" : "div", traffic, groupTable(signal, name)), list.node);
   view.append(content.node);
@@ -3568,6 +3591,11 @@ export function partitions(view, name, signal) {
     content.say("");
     showFacts(summary, facts(description));
     table.show(description.partitions);
+    const archived = description.partitions.flatMap(({ number, tiers }) => (tiers ? [{ number, ...tiers }] : []));
+    archives.show(archived);
+    remote.say("Offsets before the local start are read from the bucket. Only a restore reads beyond the tiered end.");
+    if (archived.length === 0) remote.node.remove();
+    else if (!remote.node.isConnected) list.node.after(remote.node);
   });
 }
 

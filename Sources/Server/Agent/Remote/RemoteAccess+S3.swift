@@ -23,5 +23,6 @@ extension RemoteStorage.Access {
             patient: client.bucket(patience: Self.uploadPatience),
             prompt: client.bucket(patience: Self.patience), cacheBytes: settings.remoteCacheBytes,
             close: client.close)
+        figures = { client.figures }
     }
 }

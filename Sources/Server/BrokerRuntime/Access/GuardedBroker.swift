@@ -33,6 +33,14 @@ public struct GuardedBroker: Sendable {
         RequestScope(of: caller, request: request, trace: trace, at: broker)
     }
 
+    /// The newest restore point and the time now, if a topic has `remote.storage.enable`.
+    package func newestPoint(of topic: TopicDescription) -> (RemoteState.Point, now: Int64)? {
+        guard broker.catalog[topic.topicID]?.settings.values.remote.isEnabled == true else {
+            return nil
+        }
+        return broker.clusterState.remote.points.last.map { ($0, broker.wallTime) }
+    }
+
     /// Whether the proof of a caller's name has ended.
     public func hasEnded(_ caller: Caller) -> Bool {
         caller.validUntil.map { broker.time >= $0 } ?? false

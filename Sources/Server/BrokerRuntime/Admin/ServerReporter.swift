@@ -2,6 +2,7 @@
 
 internal import Callers
 internal import ClusterCore
+internal import CommitLog
 internal import ControlCore
 internal import Coordinators
 internal import Disk
@@ -21,6 +22,8 @@ final class ServerReporter: Sendable {
 
     /// The most share groups with blocked dead letters that a report names.
     private static let groupsMax = 100
+    /// The most lost objects that a report names.
+    private static let objectsMax = 20
 
     private let settings: BrokerSettings
     private let queries: PartitionQueries
@@ -31,6 +34,8 @@ final class ServerReporter: Sendable {
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
     private let members: ServerRegistry?
+    /// The monotonic time of the start, in milliseconds.
+    private let started: Int64
 
     private var view: SharedView { queries.view }
     private var disk: DiskContext { queries.replicas.disk }
@@ -49,6 +54,7 @@ final class ServerReporter: Sendable {
         self.limits = limits
         self.gossip = gossip
         self.members = members
+        started = queries.view.now()
         queries.peers.register(ClientsCall.self) { _ in ClientsCall.Response(report: clients.report)
         }
         queries.peers.register(ReportCall.self) { [self] _ throws(Fault) in
@@ -143,6 +149,26 @@ final class ServerReporter: Sendable {
         report.issuerFailures = access.tokens.withLock { $0 }?.failures ?? []
         report.deadLetterFailures = Array(
             shares.figures.withLock { $0.failures }.prefix(Self.groupsMax))
+        report.bucket = bucketReport(of: replicas)
+        return report
+    }
+
+    /// The report on the bucket, from a response with the leaderships; `nil` if none is used.
+    func bucketReport(of replicas: HostResponse) -> BucketReport? {
+        guard disk.remote != nil || !replicas.archiveFailures.isEmpty else { return nil }
+        var report = BucketReport(
+            pointInterval: disk.remote == nil ? 0 : settings.points.interval,
+            uptime: view.now() - started)
+        (report.backlog, report.failures) = (replicas.uploadBacklog, replicas.archiveFailures)
+        let lost = queries.catalog.all.flatMap(\.partitions).compactMap { partition in
+            partition.remoteDamage.map { damage in
+                ServerReport.Failure(
+                    topic: partition.group.topic, partition: partition.group.partition,
+                    reason: "offsets from \(damage.offsets.lowerBound) and before "
+                        + "\(damage.offsets.upperBound) cannot be read: \(damage.reason)")
+            }
+        }
+        report.lostObjects = Array(lost.prefix(Self.objectsMax))
         return report
     }
 

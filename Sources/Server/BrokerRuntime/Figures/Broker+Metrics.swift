@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 internal import Coordinators
@@ -89,6 +90,7 @@ extension Broker {
             // The server is stopping.
             return
         }
+        if let report = reporter.bucketReport(of: response) { add(report, to: &page) }
         for facts in response.cleanings {
             guard let topic = catalog[facts.group.topic]?.topic else { continue }
             let labels = [topic.name, "\(facts.group.partition)"]
@@ -110,6 +112,25 @@ extension Broker {
             }
         }
         page.add(.underReplicatedPartitions, Double(lacking))
+    }
+
+    private func add(_ report: BucketReport, to page: inout MetricPage) {
+        let state = view.read { $0.state.remote }
+        let count = report.failures.count + report.lostObjects.count + (state.isDisputed ? 1 : 0)
+        page.add(.remoteProblems, Double(count))
+        guard let remote = replicas.disk.remote else { return }
+        let window = state.points.last?.lossWindow(at: wallTime) ?? report.uptime
+        page.add(.remoteLossWindow, Double(window) / 1000)
+        page.add(.remotePointInterval, Double(report.pointInterval) / 1000)
+        page.add(.remoteBacklog, Double(report.backlog))
+        let figures = remote.access.figures()
+        page.add(.remoteRequests, Double(figures.puts), ["put"])
+        page.add(.remoteRequests, Double(figures.gets), ["get"])
+        page.add(.remoteRequests, Double(figures.deletes), ["delete"])
+        page.add(.remoteRequests, Double(figures.lists), ["list"])
+        page.add(.remoteFailedAttempts, Double(figures.failedAttempts))
+        page.add(.remoteBytes, Double(figures.bytesSent), ["sent"])
+        page.add(.remoteBytes, Double(figures.bytesReceived), ["received"])
     }
 
     private func addGroups(to page: inout MetricPage) async {

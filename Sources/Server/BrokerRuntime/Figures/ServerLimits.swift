@@ -75,7 +75,10 @@ package final class ServerLimits: Sendable {
             }
         }
         let (sizes, loads) = (memory.settings, groups.loads.all)
-        return buffers + [
+        let cache = replicas.disk.remote.map {
+            [Budget(setting: "remote.cache", size: $0.access.cacheBytes, used: $0.usedBytes)]
+        }
+        return buffers + (cache ?? []) + [
             Budget(
                 setting: "memory.producers", size: sizes.producerBytes,
                 used: replicas.producers.count * ProducerTally.producerSize),

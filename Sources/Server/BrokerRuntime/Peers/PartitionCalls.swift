@@ -16,6 +16,8 @@ struct DescribeCall: PeerCall {
     /// watermark, size, segments, state, the number of damaged ranges, and their bounds.
     ///
     /// With 2 in place of the 1 a clean offset follows; a partition has one only once all servers know that.
+    /// With 3 the local start, tiered end, uploaded end and remote bytes follow the clean offset; the
+    /// same holds for an archive.
     struct Response: PeerPayload, Equatable {
         var partitions: [PartitionDescription?]
     }
@@ -40,7 +42,7 @@ extension DescribeCall.Response {
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         partitions = try reader.listToEnd { reader throws(ByteReader.Malformed) in
             let form = try reader.integer(Int64.self)
-            guard form == 1 || form == 2 else { return nil }
+            guard 1...3 ~= form else { return nil }
             let (number, start, end) = (try reader.size(), try Offset(&reader), try Offset(&reader))
             let (size, segments, state) = (try reader.size(), try reader.size(), try reader.size())
             let damaged = try reader.list(Int64.self) { reader throws(ByteReader.Malformed) in
@@ -48,18 +50,24 @@ extension DescribeCall.Response {
                 return try required(first <= end ? first..<end : nil)
             }
             let states = PartitionState.allCases
-            return PartitionDescription(
+            var description = PartitionDescription(
                 number: Int(number), logStartOffset: start, highWatermark: end, sizeBytes: size,
                 segmentCount: Int(segments),
                 state: try required(state < states.count ? states[Int(state)].rawValue : nil),
-                damaged: damaged, cleanOffset: form == 2 ? try Offset(&reader) : .zero)
+                damaged: damaged, cleanOffset: form >= 2 ? try Offset(&reader) : .zero)
+            guard form == 3 else { return description }
+            description.tiers = PartitionDescription.Tiers(
+                localStart: try Offset(&reader), tieredEnd: try Offset(&reader),
+                uploadedEnd: try Offset(&reader), remoteBytes: try reader.size())
+            return description
         }
     }
 
     func append(to bytes: inout [UInt8]) {
         for partition in partitions {
             let isCleaned = partition?.cleanOffset ?? .zero > .zero
-            bytes.append(fields: [partition == nil ? 0 : isCleaned ? 2 : 1])
+            let form: Int64 = partition == nil ? 0 : partition?.tiers != nil ? 3 : isCleaned ? 2 : 1
+            bytes.append(fields: [form])
             guard let partition else { continue }
             let state = PartitionState.allCases.firstIndex { $0.rawValue == partition.state } ?? 0
             bytes.append(fields: [
@@ -68,7 +76,12 @@ extension DescribeCall.Response {
                 Int64(partition.segmentCount), Int64(state), Int64(partition.damaged.count),
             ])
             bytes.append(fields: partition.damaged.flatMap { [$0.lowerBound, $0.upperBound] })
-            if isCleaned { bytes.append(fields: [partition.cleanOffset.rawValue]) }
+            if form >= 2 { bytes.append(fields: [partition.cleanOffset.rawValue]) }
+            guard let tiers = partition.tiers else { continue }
+            bytes.append(fields: [
+                tiers.localStart.rawValue, tiers.tieredEnd.rawValue, tiers.uploadedEnd.rawValue,
+                Int64(clamping: tiers.remoteBytes),
+            ])
         }
     }
 }

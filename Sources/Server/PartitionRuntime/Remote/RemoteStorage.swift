@@ -19,6 +19,8 @@ package final class RemoteStorage: Sendable {
         package var close: @Sendable () -> Void
         /// `remote.cache`, in bytes.
         package var cacheBytes: Int
+        /// Returns the counts of the requests so far.
+        package var figures: @Sendable () -> BucketFigures = { BucketFigures() }
 
         package init(
             patient: any Bucket, prompt: any Bucket, cacheBytes: Int,

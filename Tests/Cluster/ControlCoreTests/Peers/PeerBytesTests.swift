@@ -98,7 +98,8 @@ struct PeerBytesTests {
             00000000 00000000 00000000 00000001 00000002 00 00000000 00000000 00000000 0000
             """
         // Earlier releases ignore the shared settings, and all fields after them.
-        let golden = GoldenPayload(earlier + "0000" + String(repeating: "00000000", count: 6))
+        let golden = GoldenPayload(
+            earlier + "0000" + String(repeating: "00000000", count: 6) + "00")
         #expect(ReportCall.Response(report).encoded == golden.bytes)
         for bytes in [GoldenPayload(earlier).bytes, golden.bytes, golden.bytes + [1]] {
             #expect(ReportCall.Response(decoding: bytes)?.report == report)

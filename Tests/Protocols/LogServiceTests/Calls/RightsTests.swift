@@ -176,6 +176,14 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_RecoverClusterRequest())
         case "cordwood.v1.ClusterService/BalanceReplicas":
             .cluster(.alter, Cordwood_V1_BalanceReplicasRequest())
+        case "cordwood.v1.ClusterService/ListRestorePoints":
+            .cluster(.describe, Cordwood_V1_ListRestorePointsRequest())
+        case "cordwood.v1.ClusterService/RestoreCluster":
+            .cluster(.alter, Cordwood_V1_RestoreClusterRequest())
+        case "cordwood.v1.ClusterService/AdoptBucket":
+            .cluster(.alter, Cordwood_V1_AdoptBucketRequest())
+        case "cordwood.v1.ClusterService/ReleaseHeir":
+            .cluster(.alter, Cordwood_V1_ReleaseHeirRequest())
         case "cordwood.v1.AccessService/ListAccessRules":
             .cluster(.describe, Cordwood_V1_ListAccessRulesRequest())
         case "cordwood.v1.AccessService/CheckAccess":

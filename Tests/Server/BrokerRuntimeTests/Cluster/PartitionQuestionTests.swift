@@ -67,6 +67,13 @@ struct PartitionQuestionTests {
         #expect(DescribeCall.Response(decoding: all.encoded) == all)
         #expect(DescribeCall.Response(decoding: Array(all.encoded.dropLast(8))) == nil)
         #expect(DescribeCall.Response(decoding: fields([1, 0, 0, 0, 0, 0, 0, .max])) == nil)
+        var tiered = Self.description
+        tiered.tiers = .init(
+            localStart: Offset(1), tieredEnd: Offset(2), uploadedEnd: Offset(3), remoteBytes: 4)
+        let mixed = DescribeCall.Response(partitions: [tiered, Self.description, tiered])
+        #expect(mixed.encoded.starts(with: fields([3])))
+        #expect(Array(mixed.encoded.suffix(32)) == fields([1, 2, 3, 4]))
+        #expect(DescribeCall.Response(decoding: mixed.encoded) == mixed)
     }
 
     // MARK: Servers

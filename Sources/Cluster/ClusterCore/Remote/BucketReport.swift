@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The part of a server's report that concerns its bucket.
+package struct BucketReport: Sendable, Equatable {
+    /// `remote.point.interval` in milliseconds; 0 if the server lacks the bucket of its cluster.
+    package var pointInterval: Int64
+    /// Milliseconds since the server's start.
+    package var uptime: Int64
+    /// The bytes of closed segments that wait for their upload.
+    package var backlog: UInt64 = 0
+    /// The reasons why calls of the bucket fail.
+    package var failures: [String] = []
+    /// The objects that reads have found missing or damaged; each reason names the offsets.
+    package var lostObjects: [ServerReport.Failure] = []
+
+    package init(pointInterval: Int64, uptime: Int64) {
+        self.pointInterval = pointInterval
+        self.uptime = uptime
+    }
+}
+
+extension RemoteState.Point {
+    /// Milliseconds since its round began.
+    package func age(at now: Int64) -> Int64 { now - min(max(0, time), now) }
+
+    /// Milliseconds of records that a restore from it may lose.
+    package func lossWindow(at now: Int64) -> Int64 { now - min(max(0, oldestTime), now) }
+}

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Finds the problems with a cluster's bucket.
+///
+/// An outage of the bucket is only a warning, since producers and local reads do not wait for it. No
+/// problem here forbids a restart.
+struct BucketReview {
+    /// The intervals after which a restore point is overdue.
+    private static let intervalsMax: Int64 = 3
+
+    private let survey: ClusterSurvey
+    /// Ascending by server.
+    private let reports: [(server: UInt32, time: Int64, bucket: BucketReport)]
+
+    private var remote: RemoteState { survey.cluster.remote }
+
+    init(of survey: ClusterSurvey) {
+        self.survey = survey
+        reports = survey.numbers.compactMap { server in
+            guard let report = survey.report(of: server) else { return nil }
+            return report.bucket.map { (server, report.time, $0) }
+        }
+    }
+
+    var problems: [ClusterProblem] {
+        [restoration, dispute].compactMap(\.self) + lostObjects + failures
+            + (overduePoint.map { [$0] } ?? [])
+    }
+
+    private var restoration: ClusterProblem? {
+        guard let restoration = remote.restoration else { return nil }
+        let source = restoration.source.text
+        return ClusterProblem(
+            "restoring", like: .noLeader,
+            "a restore from point \(restoration.point.number) of cluster \(source) is under way: "
+                + "\(restoration.builtCount) of "
+                + "\(ClusterSurvey.partitions(restoration.seeds.count)) built",
+            remedy: restoration.importsState
+                ? "Wait. If a server is lost meanwhile, repeat: cordwood cluster restore \(source) --yes"
+                : "Wait; `cordwood remote status` shows the progress.")
+    }
+
+    private var dispute: ClusterProblem? {
+        guard remote.isDisputed else { return nil }
+        return ClusterProblem(
+            "bucket-disputed", like: .foreignCluster,
+            "the bucket has a restore point that this cluster has not written, so a copy of the "
+                + "cluster uses it or the cluster was rolled back; uploads, eviction and deletion "
+                + "have stopped",
+            remedy: "Stop the copy or give it another remote.prefix, then run "
+                + "`cordwood remote adopt` on the cluster that goes on.")
+    }
+
+    private var lostObjects: [ClusterProblem] {
+        let found = reports.flatMap { report in
+            report.bucket.lostObjects.compactMap { object in
+                survey.cluster.topic(id: object.topic).map {
+                    (report.server, "\($0.name)-\(object.partition): \(object.reason)")
+                }
+            }
+        }
+        return Self.grouped(found).map { text, servers in
+            ClusterProblem(
+                "bucket-object-lost", like: .replicasFailed,
+                "an object in the bucket is missing or damaged; \(text)",
+                remedy: "Put the object back from a version or a copy of the bucket, or give up "
+                    + "the records up to its end: cordwood topic trim TOPIC -p PARTITION --before OFFSET",
+                servers: servers)
+        }
+    }
+
+    private var failures: [ClusterProblem] {
+        let found = reports.flatMap { report in report.bucket.failures.map { (report.server, $0) } }
+        return Self.grouped(found).map { text, servers in
+            ClusterProblem(
+                "bucket-failure", like: .settingsDiffer, isWarning: true,
+                "problem with the bucket on \(ClusterSurvey.list(servers)): \(text)",
+                remedy: "If calls fail, run `cordwood remote check` with the server's settings. "
+                    + "Records stay on the disks until they are uploaded.", servers: servers)
+        }
+    }
+
+    private var overduePoint: ClusterProblem? {
+        // No round runs in these states, which have their own problems.
+        guard remote.restoration == nil, !remote.isDisputed,
+            let interval = reports.map(\.bucket.pointInterval).max(), interval > 0,
+            let now = (reports.first { $0.server == survey.asker } ?? reports.first)?.time
+        else { return nil }
+        let point = remote.points.last
+        let window = point?.lossWindow(at: now) ?? reports.map(\.bucket.uptime).max() ?? 0
+        guard window / Self.intervalsMax > interval else { return nil }
+        let span = window < 120_000 ? "\(window / 1000) s" : "\(window / 60_000) min"
+        return ClusterProblem(
+            "restore-point-overdue", like: .behind, isWarning: true,
+            point == nil
+                ? "the cluster has no restore point, so the bucket cannot restore it"
+                : "a restore would lose the records of the last \(span), which is more than "
+                    + "\(Self.intervalsMax) times remote.point.interval",
+            remedy: "See `cordwood remote status` for failures and the upload backlog. Each "
+                + "uploaded partition needs a leader.")
+    }
+
+    /// Each text once, in the order of its first mention, with the servers that report it.
+    private static func grouped(_ found: [(UInt32, String)]) -> [(String, [UInt32])] {
+        var groups: [(String, [UInt32])] = []
+        for (server, text) in found {
+            guard let place = groups.firstIndex(where: { $0.0 == text }) else {
+                groups.append((text, [server]))
+                continue
+            }
+            if groups[place].1.last != server { groups[place].1.append(server) }
+        }
+        return groups
+    }
+}
+
+extension ClusterProblem {
+    /// A problem of a kind that ``Kind`` lacks.
+    fileprivate init(
+        _ name: String, like kind: Kind, isWarning: Bool = false, _ message: String, remedy: String,
+        servers: [UInt32] = []
+    ) {
+        self.init(kind, isWarning: isWarning, message, remedy: remedy, servers: servers)
+        self.name = name
+    }
+}

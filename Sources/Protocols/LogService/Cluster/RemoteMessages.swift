@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import BrokerRuntime
+internal import ClusterCore
+internal import Faults
+internal import LogAPI
+internal import Records
+internal import SwiftProtobuf
+
+extension StoreID {
+    /// Parses the id of a cluster in a request.
+    init(cluster text: String) throws(Fault) {
+        guard let id = StoreID(text: text) else {
+            throw Fault(
+                .invalidArgument,
+                "a cluster's id has 32 hexadecimal digits, unlike \(TopicName.quoted(text))",
+                hint: "cordwood remote points lists the clusters in the bucket.")
+        }
+        self = id
+    }
+}
+
+extension Cordwood_V1_RestorePoint {
+    init(_ point: RemoteState.Point, at now: Int64) {
+        self.init()
+        (number, timeMs, oldestTimeMs) = (point.name.number, point.time, point.oldestTime)
+        (ageMs, lossWindowMs) = (point.age(at: now), point.lossWindow(at: now))
+    }
+}
+
+extension Cordwood_V1_RemoteStatus {
+    /// The state of object storage; `nil` without a bucket.
+    init?(_ survey: ClusterSurvey, at broker: Broker) {
+        self.init()
+        let state = survey.cluster.remote
+        servers = survey.answers.sorted { $0.key < $1.key }.compactMap { server, answer in
+            answer.report.bucket.map { report in
+                .with {
+                    $0.server = Int32(clamping: server)
+                    ($0.backlogBytes, $0.failures) = (report.backlog, report.failures)
+                }
+            }
+        }
+        guard state.token != nil || !servers.isEmpty else { return nil }
+        cluster = broker.bucketFolder
+        if let point = state.points.last { newestPoint = .init(point, at: broker.wallTime) }
+        pointCount = Int32(clamping: state.points.count)
+        (disputed, ownsAncestors) = (state.isDisputed, state.ownsAncestors)
+        ancestors = state.ancestors.map(\.text)
+        topicsNotUploaded = broker.topicsNotUploaded
+        guard let restoration = state.restoration else { return }
+        (restore.cluster, restore.point) = (restoration.source.text, restoration.point.number)
+        restore.builtPartitions = Int32(clamping: restoration.builtCount)
+        restore.partitions = Int32(clamping: restoration.seeds.count)
+    }
+}
+
+extension Cordwood_V1_StoredCluster {
+    init(_ listing: PointListing, at broker: Broker) {
+        self.init()
+        cluster = listing.cluster.text
+        current = cluster == broker.bucketFolder
+        pointCount = Int32(clamping: listing.count)
+        points = listing.points.map { .init($0, at: broker.wallTime) }
+        heirs = listing.heirs.map(\.text)
+    }
+}
+
+extension Cordwood_V1_RestoreClusterResponse {
+    init(_ plan: RestorePlan, at now: Int64) {
+        self.init()
+        point = .init(plan.point, at: now)
+        deletedTopics = plan.deletedTopics
+        topics = plan.topics.map { topic in
+            .with {
+                ($0.name, $0.offsets) = (topic.name, topic.offsetCount)
+                $0.partitions = Int32(clamping: topic.partitionCount)
+                if let time = topic.time { $0.timeMs = time }
+            }
+        }
+    }
+}
+
+extension Cordwood_V1_PartitionTiers {
+    init(_ tiers: PartitionDescription.Tiers) {
+        self.init()
+        localStartOffset = tiers.localStart.rawValue
+        tieredEndOffset = tiers.tieredEnd.rawValue
+        uploadedEndOffset = tiers.uploadedEnd.rawValue
+        remoteBytes = Int64(clamping: tiers.remoteBytes)
+    }
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+package import ControlCore
+package import Faults
+internal import HostCore
+internal import PartitionRuntime
+internal import Records
+
+// The administration of the bucket; see ``ControlCore/RemoteChanges``.
+extension ClusterAdmin {
+    /// The server's wall clock, in milliseconds since 1970.
+    package var wallTime: Int64 { queries.replicas.disk.clock.now.rawValue }
+
+    /// Declares this cluster the only one that uses its folder and those of its ancestors.
+    package func adoptBucket() async throws(Fault) {
+        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
+            try node.remote.adopt(then: completion)
+        }
+        await control.awaitEffect()
+    }
+
+    /// Declares that a cluster no longer needs the objects of this one.
+    package func release(heir: StoreID) async throws(Fault) {
+        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
+            try node.remote.release(heir, then: completion)
+        }
+    }
+
+    /// Says what a point brings back, and begins to restore it if that is confirmed.
+    package func restore(
+        _ cluster: StoreID, point: UInt64?, isConfirmed: Bool
+    ) async throws(Fault) -> RestorePlan {
+        try await control.request { node, completion throws(Fault) in
+            try node.remote.restore(
+                cluster, point: point, isConfirmed: isConfirmed, then: completion)
+        }
+    }
+}
+
+extension Broker {
+    /// The name of the cluster's folder in a bucket.
+    package var bucketFolder: String { clusterState.clusterID?.text ?? storeID }
+
+    /// The server's wall clock, in milliseconds since 1970.
+    package var wallTime: Int64 { clusterAdmin.wallTime }
+
+    /// The topics of users whose new records stay out of the bucket, sorted by name.
+    package var topicsNotUploaded: [String] {
+        catalog.all.filter { !$0.settings.values.isUploading }.map(\.topic.name)
+            .filter { !TopicName.isInternal($0) }
+    }
+
+    /// Lists the newest points of one cluster in the bucket, or of all.
+    package func restorePoints(
+        of cluster: StoreID?, limit: Int
+    ) async throws(Fault) -> [PointListing] {
+        try await clusterAdmin.control.request {
+            $0.remote.points(of: cluster, limit: limit, then: $1)
+        }
+    }
+}
