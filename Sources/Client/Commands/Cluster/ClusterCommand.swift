@@ -15,6 +15,6 @@ struct ClusterCommand: ParsableCommand {
             ClusterStatusCommand.self, ClusterServersCommand.self, ClusterMaintenanceCommand.self,
             ClusterDrainCommand.self, ClusterRemoveCommand.self, ClusterMoveCommand.self,
             ClusterBalanceCommand.self,
-            ClusterRecoverCommand.self,
+            ClusterRecoverCommand.self, ClusterRestoreCommand.self,
         ])
 }

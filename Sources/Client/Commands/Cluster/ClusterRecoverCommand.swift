@@ -91,6 +91,10 @@ enum RecoveryText {
 
     private static func line(_ loss: ClusterLosses.Partition) -> String {
         let name = "\(Listing.printable(loss.topic))-\(loss.number)"
+        guard !loss.isFromBucket else {
+            return "\(name): resumes from the newest restore point in the bucket at offset "
+                + "\(loss.endOffset), and later records are lost"
+        }
         guard let source = loss.source else {
             return "\(name): all records are lost, because no replica remains"
         }

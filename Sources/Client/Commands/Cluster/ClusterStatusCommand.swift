@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
+internal import LogAPI
 
 /// `cordwood cluster status`.
 struct ClusterStatusCommand: Verb {
@@ -88,7 +89,7 @@ enum ClusterText {
                   try: \(Listing.printable(problem.remedy))
 
                 """
-            }.joined() + level(of: status)
+            }.joined() + level(of: status) + (status.remote.map(RemoteText.summary) ?? "")
     }
 
     private static func level(of status: ClusterStatus) -> String {
@@ -109,16 +110,19 @@ enum ClusterText {
                 .init("servers", .array(problem.servers.map { .number(Int64($0)) })),
             ])
         }
-        return JSON.object([
-            .init("healthy", .bool(status.isHealthy)),
-            .init("restart_allowed", .bool(status.allowsRestart)),
-            .init("servers", .number(status.serverCount)),
-            .init("partitions", .number(status.partitionCount)),
-            .init("leaderless_partitions", .number(status.leaderlessCount)),
-            .init("under_replicated_partitions", .number(status.underReplicatedCount)),
-            .init("feature_level", .number(status.featureLevel)),
-            .init("feature_level_held_by", .array(status.featureLevelHolders.map { .number($0) })),
-            .init("problems", .array(problems)),
-        ]).text + "\n"
+        return JSON.object(
+            [
+                .init("healthy", .bool(status.isHealthy)),
+                .init("restart_allowed", .bool(status.allowsRestart)),
+                .init("servers", .number(status.serverCount)),
+                .init("partitions", .number(status.partitionCount)),
+                .init("leaderless_partitions", .number(status.leaderlessCount)),
+                .init("under_replicated_partitions", .number(status.underReplicatedCount)),
+                .init("feature_level", .number(status.featureLevel)),
+                .init(
+                    "feature_level_held_by", .array(status.featureLevelHolders.map { .number($0) })),
+                .init("problems", .array(problems)),
+            ] + (status.remote.map { [.init("remote", RemoteText.json(of: $0))] } ?? [])
+        ).text + "\n"
     }
 }

@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import Bytes
 internal import CordwoodClient
 internal import Faults
+internal import LogAPI
 
 /// `cordwood topic describe`.
 struct TopicDescribeCommand: Verb {
@@ -26,19 +27,26 @@ struct TopicDescribeCommand: Verb {
         let isCompacted =
             description.topic[setting: "cleanup.policy"]?.contains("compact") == true
             || description.partitions.contains { $0.cleanOffset > .zero }
+        let isArchived = description.partitions.contains { $0.tiers != nil }
         let partitions = Listing(
             description.partitions.map { partition in
                 Self.fields(partition)
                     + (isCompacted ? [.count("cleaned", Int(partition.cleanOffset.rawValue))] : [])
+                    + (isArchived ? RemoteText.fields(of: partition.tiers) : [])
             })
         guard output.format == .table else {
             guard case .object(var members) = TopicRow(description.topic).json else { return }
             members.append(.init("partition_states", .array(partitions.objects)))
+            if let point = description.newestPoint {
+                members.append(.init("newest_point", RemoteText.json(of: point)))
+            }
             return try await session.output.write(JSON.object(members).text + "\n")
         }
         let settings = TopicConfigCommand.listing(of: description.topic)
+        let point = description.newestPoint.map { RemoteText.line(of: $0) + "\n" } ?? ""
         try await session.output.write(
-            "\(topic)  \(description.topic.id)\n\n\(partitions.table())\n\(settings.table())")
+            "\(topic)  \(description.topic.id)\n\(point)\n\(partitions.table())\n\(settings.table())"
+        )
     }
 
     private static func fields(_ partition: PartitionDescription) -> [Listing.Field] {

@@ -19,6 +19,8 @@ public struct ClusterLosses: Sendable, Hashable {
         public let endOffset: Int64
         /// Whether that replica is damaged, so that the partition cannot go on.
         public let isDamaged: Bool
+        /// Whether the partition goes on from the newest restore point, up to ``endOffset``.
+        package var isFromBucket = false
     }
 
     /// The numbers of the lost servers.

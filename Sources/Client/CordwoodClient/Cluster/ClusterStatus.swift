@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import LogAPI
+
 /// The state of a cluster, as the server that responded has found it.
 public struct ClusterStatus: Sendable, Hashable {
     /// A problem, with its cause and what helps.
@@ -36,6 +38,8 @@ public struct ClusterStatus: Sendable, Hashable {
     /// The numbers of the servers that keep the level from rising, by their release or by
     /// `cluster.feature_level_max`.
     public internal(set) var featureLevelHolders: [Int] = []
+    /// The state of object storage; `nil` without a bucket.
+    package var remote: Cordwood_V1_RemoteStatus?
 }
 
 /// A server of a cluster.

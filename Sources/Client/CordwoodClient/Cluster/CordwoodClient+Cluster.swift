@@ -23,7 +23,8 @@ extension CordwoodClient {
             leaderlessCount: Int(answer.leaderlessPartitions),
             underReplicatedCount: Int(answer.underReplicatedPartitions),
             featureLevel: Int(answer.featureLevel),
-            featureLevelHolders: answer.featureLevelHeldBy.map(Int.init))
+            featureLevelHolders: answer.featureLevelHeldBy.map(Int.init),
+            remote: answer.hasRemote ? answer.remote : nil)
     }
 
     /// Lists the servers of the cluster, by number.
@@ -146,7 +147,7 @@ extension CordwoodClient {
                     replicaCount: Int(loss.replicas),
                     remainingServers: loss.remainingServers.map(Int.init),
                     source: loss.source == 0 ? nil : Int(loss.source), endOffset: loss.endOffset,
-                    isDamaged: loss.damaged)
+                    isDamaged: loss.damaged, isFromBucket: loss.fromBucket)
             })
     }
 

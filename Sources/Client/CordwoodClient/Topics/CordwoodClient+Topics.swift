@@ -57,7 +57,9 @@ extension CordwoodClient {
         }
         servers.noteLeaders(answer.partitions, of: name)
         return TopicDescription(
-            topic: Topic(answer.topic), partitions: answer.partitions.map(PartitionDescription.init)
+            topic: Topic(answer.topic),
+            partitions: answer.partitions.map(PartitionDescription.init),
+            newestPoint: answer.hasNewestPoint ? answer.newestPoint : nil
         )
     }
 
@@ -193,6 +195,6 @@ extension PartitionDescription {
             replicas: message.replicas,
             // A range that ends before its start counts as empty.
             damaged: message.damaged.map { Offset($0.start)..<Offset(max($0.start, $0.end)) },
-            cleanOffset: Offset(message.cleanOffset))
+            cleanOffset: Offset(message.cleanOffset), tiers: message.hasTiers ? message.tiers : nil)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+package import LogAPI
 public import Records
 
 /// A topic: a named set of partitions with common settings.
@@ -35,6 +36,8 @@ public struct TopicDescription: Sendable, Hashable {
     public let topic: Topic
     /// Its partitions, by number.
     public let partitions: [PartitionDescription]
+    /// The cluster's newest restore point; `nil` without one, or if the topic is not in the bucket.
+    package var newestPoint: Cordwood_V1_RestorePoint?
 }
 
 /// The state of a partition, at one moment.
@@ -61,6 +64,8 @@ public struct PartitionDescription: Sendable, Hashable {
     public let damaged: [Range<Offset>]
     /// The offset below which compaction has left one record for each key; 0 if it has not run.
     public let cleanOffset: Offset
+    /// The division between the disk and the bucket; `nil` if nothing was ever uploaded.
+    package var tiers: Cordwood_V1_PartitionTiers?
 
     /// The number of offsets from the log start to the high watermark; compaction leaves fewer records.
     public var recordCount: Int { highWatermark.distance(from: logStartOffset) }

@@ -42,6 +42,17 @@ struct RecoveryTextTests {
                 .hasPrefix("given up: server 2, server 3\n"))
     }
 
+    @Test("names the partitions that continue from the bucket")
+    func bucket() {
+        var loss = partition("orders", 0, from: nil)
+        loss.isFromBucket = true
+        let losses = ClusterLosses(servers: [], controller: nil, partitions: [loss])
+        #expect(
+            RecoveryText.text(of: losses, names: [:], isDone: true)
+                == "orders-0: resumes from the newest restore point in the bucket at offset 7, "
+                + "and later records are lost\n")
+    }
+
     @Test("leads to a drain where nothing is lost")
     func nothing() {
         let losses = ClusterLosses(servers: [3], controller: nil, partitions: [])

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import Bytes
+internal import CordwoodClient
+internal import Faults
+internal import LogAPI
+
+/// `cordwood cluster restore`.
+struct ClusterRestoreCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "restore", abstract: "Restore a lost cluster from its bucket into a new one.",
+        usage: "cordwood cluster restore CLUSTER [--point N] [--yes] [options]",
+        discussion: examples(
+            "cordwood cluster restore 5f0c9a7e31d24b68a1c3e07d9b46f281",
+            "cordwood cluster restore 5f0c9a7e31d24b68a1c3e07d9b46f281 --point 812 --yes",
+            """
+            Send this to a new cluster without records that has the same remote.bucket and \
+            remote.prefix; `cordwood remote points` lists the ids. Without --yes, the command only \
+            reports what returns and what is lost. With --yes, it waits for the end of the restore. \
+            Ctrl-C leaves the restore running, and the same command resumes it. At the end, the \
+            users and access rules of the restore point replace those of the new cluster.
+            """))
+
+    /// The pause between two polls: servers do not announce their progress.
+    private static let pause = Duration.milliseconds(500)
+    /// The problems that keep a restore from going on.
+    private static let obstacles = ["bucket-failure", "server-down", "no-controller", "disk-full"]
+
+    @Argument(help: "The id of the lost cluster.", transform: RemoteCommand.clusterID)
+    var cluster: String
+
+    @Option(help: ArgumentHelp("The restore point. (default: the newest)", valueName: "number"))
+    var point: UInt64?
+
+    @Flag(help: "Restore the point and accept the loss of later records.")
+    var yes = false
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        var text = RestoreText(cluster: cluster)
+        try await connection.withClient(in: session) { client in
+            guard try await RemoteCommand.status(client).ancestors.last != cluster else { return }
+            let plan = try await client.restoreCluster(cluster, point: point, isConfirmed: yes)
+            (text.plan, text.state) = (plan, .preview)
+            if output.format == .table { try await session.output.write(text.content) }
+            guard yes else { return }
+            session.console.say("restoring; Ctrl-C leaves it running, and this command resumes it")
+            text.state = try await wait(client, session)
+        }
+        try await session.output.write(
+            output.format == .table ? text.conclusion : text.json.text + "\n")
+    }
+
+    /// Shows the progress and the obstacles until the restore has ended.
+    private func wait(_ client: CordwoodClient, _ session: Session) async throws
+        -> RestoreText.State
+    {
+        var (shown, lastAnswer) = ([String](), ContinuousClock.now)
+        while true {
+            var lines = ["waiting: no server is responding"]
+            do {
+                let status = try await client.clusterStatus()
+                guard status.remote?.ancestors.last != cluster else { return .restored }
+                (lines, lastAnswer) = (try progress(in: status), .now)
+            } catch let error as CordwoodError {
+                // These credentials have begun the restore, and only its end changes users and rules.
+                if [.notAuthenticated, .accessDenied].contains(error.code) { return .lockedOut }
+                guard error.isRetryable, .now - lastAnswer < connection.timeout else { throw error }
+            }
+            for line in lines where !shown.contains(line) {
+                session.console.say(Listing.printable(line))
+            }
+            shown = lines
+            // A cancellation ends the wait.
+            try await Task.sleep(for: Self.pause)
+        }
+    }
+
+    private func progress(in status: ClusterStatus) throws(Fault) -> [String] {
+        let warnings = status.problems.filter { Self.obstacles.contains($0.kind) }
+            .map { "warning: \($0.message)" }
+        // The server that responds may not have learned of the restore yet.
+        guard let remote = status.remote, remote.hasRestore || !remote.ancestors.isEmpty else {
+            return warnings
+        }
+        guard remote.restore.cluster == cluster else {
+            throw Fault(
+                .invalidArgument, "the restore of another cluster has replaced this one",
+                hint: "cordwood remote status")
+        }
+        return [RemoteText.progress(of: remote.restore)] + warnings
+    }
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import CordwoodClient
+internal import LogAPI
+
+/// Formats the state of a cluster's bucket.
+enum RemoteText {
+    /// The most topics that `cordwood cluster status` names.
+    private static let topicsMax = 10
+
+    // MARK: Points
+
+    static func line(of point: Cordwood_V1_RestorePoint) -> String {
+        "newest restore point: \(point.number), \(span(point.ageMs)) old, "
+            + "loss window \(span(point.lossWindowMs))"
+    }
+
+    static func json(of point: Cordwood_V1_RestorePoint) -> JSON {
+        .object([
+            .init("number", .number(Int64(clamping: point.number))),
+            .init("time", .string(time(point.timeMs))),
+            .init("oldest_time", .string(time(point.oldestTimeMs))),
+            .init("age_ms", .number(point.ageMs)),
+            .init("loss_window_ms", .number(point.lossWindowMs)),
+        ])
+    }
+
+    static func text(of clusters: [Cordwood_V1_StoredCluster]) -> String {
+        clusters.map { stored in
+            let heirs = stored.heirs.isEmpty ? "" : "; heirs: \(list(stored.heirs))"
+            let rows = stored.points.map { point -> [Listing.Field] in
+                [
+                    .count("point", Int(clamping: point.number)), .text("time", time(point.timeMs)),
+                    .text("age", span(point.ageMs)),
+                    .text("complete_until", time(point.oldestTimeMs)),
+                ]
+            }
+            return "cluster \(Listing.printable(stored.cluster))"
+                + (stored.current ? " (this cluster)" : "")
+                + ": \(HumanText.noun(Int(stored.pointCount), "restore point"))\(heirs)\n"
+                + Listing(rows).table()
+        }.joined(separator: "\n")
+    }
+
+    static func json(of stored: Cordwood_V1_StoredCluster) -> JSON {
+        .object([
+            .init("cluster", .string(stored.cluster)), .init("current", .bool(stored.current)),
+            .init("point_count", .number(Int(stored.pointCount))),
+            .init("points", .array(stored.points.map(json))),
+            .init("heirs", .array(stored.heirs.map(JSON.string))),
+        ])
+    }
+
+    // MARK: Status
+
+    /// The lines of `cordwood cluster status`.
+    static func summary(of status: Cordwood_V1_RemoteStatus) -> String {
+        lines([newestPoint(of: status), note(on: status.topicsNotUploaded, atMost: topicsMax)])
+    }
+
+    static func text(of status: Cordwood_V1_RemoteStatus) -> String {
+        let ownership = status.ownsAncestors ? "adopted" : "not adopted"
+        let facts = lines([
+            "cluster: \(status.cluster)", newestPoint(of: status),
+            "restore points kept: \(status.pointCount)",
+            status.disputed
+                ? "disputed: another cluster has written a restore point, and uploads have stopped"
+                : nil,
+            status.ancestors.isEmpty
+                ? nil : "restored from: \(list(status.ancestors)) (\(ownership))",
+            status.hasRestore
+                ? "restoring point \(status.restore.point) of cluster \(status.restore.cluster): "
+                    + progress(of: status.restore) : nil,
+            note(on: status.topicsNotUploaded, atMost: .max),
+        ])
+        return facts + "\n" + servers(of: status).table()
+    }
+
+    static func json(of status: Cordwood_V1_RemoteStatus) -> JSON {
+        let restore = JSON.object([
+            .init("cluster", .string(status.restore.cluster)),
+            .init("point", .number(Int64(clamping: status.restore.point))),
+            .init("built_partitions", .number(Int(status.restore.builtPartitions))),
+            .init("partitions", .number(Int(status.restore.partitions))),
+        ])
+        return .object([
+            .init("cluster", .string(status.cluster)),
+            .init("newest_point", status.hasNewestPoint ? json(of: status.newestPoint) : .null),
+            .init("point_count", .number(Int(status.pointCount))),
+            .init("disputed", .bool(status.disputed)),
+            .init("ancestors", .array(status.ancestors.map(JSON.string))),
+            .init("owns_ancestors", .bool(status.ownsAncestors)),
+            .init("restore", status.hasRestore ? restore : .null),
+            .init("servers", .array(servers(of: status).objects)),
+            .init("topics_not_uploaded", .array(status.topicsNotUploaded.map(JSON.string))),
+        ])
+    }
+
+    static func progress(of restore: Cordwood_V1_RestoreProgress) -> String {
+        "\(restore.builtPartitions) of \(HumanText.noun(Int(restore.partitions), "partition")) built"
+    }
+
+    private static func newestPoint(of status: Cordwood_V1_RemoteStatus) -> String {
+        status.hasNewestPoint ? line(of: status.newestPoint) : "newest restore point: none"
+    }
+
+    private static func note(on topics: [String], atMost count: Int) -> String? {
+        guard !topics.isEmpty else { return nil }
+        let more = topics.count > count ? " and \(topics.count - count) more" : ""
+        return "note: not uploaded to the bucket (see remote.storage.enable): "
+            + list(Array(topics.prefix(count))) + more
+    }
+
+    private static func servers(of status: Cordwood_V1_RemoteStatus) -> Listing {
+        Listing(
+            status.servers.map { server in
+                [
+                    .count("server", Int(server.server)),
+                    .bytes("backlog_bytes", Int64(clamping: server.backlogBytes)),
+                    Listing.Field(
+                        name: "failures", json: .array(server.failures.map(JSON.string)),
+                        text: server.failures.isEmpty
+                            ? "-" : server.failures.joined(separator: "; "), isNumber: false),
+                ]
+            })
+    }
+
+    // MARK: Partitions
+
+    /// The columns of a partition, in a topic of which some partition has an archive.
+    static func fields(of tiers: Cordwood_V1_PartitionTiers?) -> [Listing.Field] {
+        let found = tiers ?? .init()
+        let fields: [Listing.Field] = [
+            .count("local_start", Int(found.localStartOffset)),
+            .count("tiered_end", Int(found.tieredEndOffset)),
+            .count("uploaded_end", Int(found.uploadedEndOffset)),
+            .bytes("remote_bytes", found.remoteBytes),
+        ]
+        guard tiers == nil else { return fields }
+        return fields.map { Listing.Field(name: $0.name, json: .null, text: "-", isNumber: true) }
+    }
+
+    // MARK: Words
+
+    static func time(_ milliseconds: Int64) -> String { Timestamp(milliseconds: milliseconds).text }
+
+    static func span(_ milliseconds: Int64) -> String {
+        milliseconds < 1000 ? "under 1 s" : HumanText.duration(.milliseconds(milliseconds))
+    }
+
+    static func list(_ names: [String]) -> String {
+        Listing.printable(names.joined(separator: ", "))
+    }
+
+    /// The lines that are present, safe for a terminal.
+    static func lines(_ lines: [String?]) -> String {
+        lines.compactMap { $0.map { Listing.printable($0) + "\n" } }.joined()
+    }
+}

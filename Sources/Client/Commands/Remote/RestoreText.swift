@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import LogAPI
+
+/// Formats the plan and the outcome of a restore.
+struct RestoreText {
+    /// The outcomes, named as in JSON.
+    enum State: String {
+        case preview, restored
+        case alreadyRestored = "already-restored"
+        /// The cluster has stopped accepting the caller's credentials.
+        case lockedOut = "credentials-replaced"
+    }
+
+    var cluster: String
+    var state = State.alreadyRestored
+    /// `nil` if the cluster was restored before.
+    var plan: Cordwood_V1_RestoreClusterResponse?
+
+    /// The topics that return, and the losses.
+    var content: String {
+        guard let plan else { return "" }
+        let point = plan.point
+        let head =
+            "restore point \(point.number) of cluster \(cluster): "
+            + "\(RemoteText.time(point.timeMs)), \(RemoteText.span(point.ageMs)) old"
+        let topics = plan.topics.map { topic in
+            let name = "\(topic.name) (\(HumanText.noun(Int(topic.partitions), "partition")))"
+            let offsets = HumanText.noun(Int(topic.offsets), "offset")
+            return topic.hasTimeMs
+                ? "\(name): returns with \(offsets), complete until \(RemoteText.time(topic.timeMs))"
+                : topic.offsets > 0
+                    ? "\(name): returns with \(offsets) from before its uploads were stopped"
+                    : "\(name): returns empty, because it was not uploaded"
+        }
+        return RemoteText.lines(
+            [head] + topics + [
+                plan.deletedTopics.isEmpty
+                    ? nil
+                    : "empty topics of this cluster that are deleted: "
+                        + RemoteText.list(plan.deletedTopics),
+                "lost: records and other changes after the point; their offsets are given again",
+                "replaced: the users, access rules and schemas of this cluster",
+            ])
+    }
+
+    /// The last lines of the command.
+    var conclusion: String {
+        let number = plan?.point.number ?? 0
+        return switch state {
+        case .preview:
+            "\nNothing was changed. To restore this point:\n"
+                + "  cordwood cluster restore \(cluster) --point \(number) --yes\n"
+        case .alreadyRestored: "this cluster was already restored from cluster \(cluster)\n"
+        case .restored:
+            """
+            restored point \(number) of cluster \(cluster)
+            Replicas are being added; to wait for them: cordwood cluster status --wait
+            If the old cluster never runs again, free its space: cordwood remote adopt
+
+            """
+        case .lockedOut:
+            """
+            The cluster no longer accepts these credentials, as expected at the end of the restore, \
+            which replaces users and access rules.
+            To confirm it, use credentials of the restored cluster: cordwood remote status
+
+            """
+        }
+    }
+
+    var json: JSON {
+        let topics = (plan?.topics ?? []).map { topic in
+            JSON.object([
+                .init("name", .string(topic.name)),
+                .init("partitions", .number(Int(topic.partitions))),
+                .init("offsets", .number(topic.offsets)),
+                .init("time", topic.hasTimeMs ? .string(RemoteText.time(topic.timeMs)) : .null),
+            ])
+        }
+        return .object([
+            .init("cluster", .string(cluster)), .init("state", .string(state.rawValue)),
+            .init("point", plan.map { RemoteText.json(of: $0.point) } ?? .null),
+            .init("topics", .array(topics)),
+            .init("deleted_topics", .array((plan?.deletedTopics ?? []).map(JSON.string))),
+        ])
+    }
+}
