@@ -296,6 +296,31 @@ groups:
             At the limit the server refuses new producers, groups, transactional ids or connections.
             `cordwood cluster status` shows the remedy.
 
+      - alert: CordwoodBucketFails
+        expr: cordwood_remote_problems > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cordwood server {{ $labels.instance }} has a problem with its bucket
+          description: >-
+            Records stay on the disks until they are uploaded, and those that are only in the bucket may be unreadable.
+            `cordwood cluster status` shows the cause; `cordwood remote check` tries the server's settings.
+
+      # The least value counts, since a server that is cut off does not learn of new points.
+      - alert: CordwoodRestorePointOverdue
+        expr: >-
+          min by (job) (cordwood_remote_loss_window_seconds)
+          > 3 * max by (job) (cordwood_remote_point_interval_seconds)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A restore of Cordwood would lose the records of the last {{ $value | humanizeDuration }}
+          description: >-
+            The newest restore point is older than three times remote.point.interval, or lacks the recent records of a
+            partition. `cordwood remote status` shows failures and the upload backlog.
+
       - alert: CordwoodCertificateEnds
         expr: cordwood_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels:

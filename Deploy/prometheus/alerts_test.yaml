@@ -525,3 +525,27 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="CordwoodCertificateEnds", alertstate="firing", severity="warning", job="cordwood", instance="one"}
             value: 1
+
+  - name: the bucket fails, and the restore point ages
+    interval: 1m
+    input_series:
+      - series: cordwood_remote_problems{job="cordwood", instance="one"}
+        values: 1+0x20
+      - series: cordwood_remote_loss_window_seconds{job="cordwood", instance="one"}
+        values: 0+60x20
+      - series: cordwood_remote_point_interval_seconds{job="cordwood", instance="one"}
+        values: 300+0x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 16m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodBucketFails", alertstate="firing", severity="warning", job="cordwood", instance="one"}
+            value: 1
+      - expr: ALERTS{alertstate="firing", alertname!="CordwoodBucketFails"}
+        eval_time: 17m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodRestorePointOverdue", alertstate="firing", severity="warning", job="cordwood"}
+            value: 1
