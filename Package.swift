@@ -179,7 +179,7 @@ let package = Package(
                 "Buckets", "Encryption", "Bytes", httpClient, nioCore,
                 nioPosix, nioHTTP1, tls, crypto, logging,
             ]),
-        module("Storage/SimulatedDisk", ["Disk", "Bytes"]),
+        module("Storage/SimulatedDisk", ["Buckets", "Disk", "Bytes"]),
         module(
             "Storage/CommitLog", ["Disk", "Compression", "Records", "Sharing", "Bytes"],
             settings: pure),

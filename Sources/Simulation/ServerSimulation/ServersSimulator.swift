@@ -22,6 +22,8 @@ public struct ServersOptions: RunOptions {
     public var hasShares = false
     /// Whether syncs of stores often lack room, so that logs are reopened.
     package var hasShortages = false
+    /// Whether the servers have a bucket, for tiering and restore points.
+    package var hasBucket = false
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -55,6 +57,9 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case lockRenewed, lockExpired, lockMoved, gapAcknowledged
     case shareGroupReset, shareResumed, shareOffsetReused, lateShareWriteFenced
     case deadLetterCopied, deadLettersBlocked, deadLettersInherited
+    case segmentEvicted, manifestPaged, uploadFenced, lateObjectWrite, wrongBucketNamed
+    case pointKept, objectSwept, bucketDisputed, recoveredFromBucket
+    case restoreBegun, restoreInterrupted, clusterRestored, restoredOutputChecked, heirRestored
 }
 
 /// The result of a run.

@@ -46,6 +46,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Often fail a store's sync for lack of room, so that its log is reopened.")
     var shortages = false
 
+    @Flag(help: "Give the servers a faulty bucket, and restore the cluster from it.")
+    var remote = false
+
     func validate() throws {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
@@ -73,7 +76,7 @@ extension Servers: SeededCommand {
         let flags = [
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
-            ("--shares", shares), ("--shortages", shortages),
+            ("--shares", shares), ("--shortages", shortages), ("--remote", remote),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -89,6 +92,7 @@ extension Servers: SeededCommand {
         options.hasGroups = groups
         options.hasShares = shares
         options.hasShortages = shortages
+        options.hasBucket = remote
         options.leftOut = seeds.leaveOut.numbers
         return [options]
     }

@@ -19,6 +19,10 @@ final class Sweeper {
     /// The state by which each log was last cleaned, so that an idle one causes no request.
     private var cleaned: [LogID: ArchiveState] = [:]
     private var cleanedClusters: [StoreID] = []
+    /// The folders that the last sweep has found without a topic.
+    ///
+    /// Only the next one removes them. Had a copy of this cluster made one, it would have a point by then.
+    private var orphans: Set<LogID> = []
 
     init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
         (self.context, self.proposals, self.watch) = (context, proposals, watch)
@@ -77,8 +81,10 @@ final class Sweeper {
             ? cleaned.filter { topics.contains($0.key.topic) } : [:]
         cleanedClusters = sweep.clusters
         let due = logs.filter {
-            !topics.contains($0.topic) || sweep.bounds[$0]?.lowest != cleaned[$0]
+            topics.contains($0.topic)
+                ? sweep.bounds[$0]?.lowest != cleaned[$0] : orphans.contains($0)
         }
+        orphans = Set(logs.filter { !topics.contains($0.topic) })
         var (count, loss) = (0, Fault?.none)
         let finish: Completion<Void> = { [self] result in
             if count > 0 {

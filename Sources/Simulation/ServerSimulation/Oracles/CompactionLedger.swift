@@ -43,7 +43,7 @@ final class CompactionLedger {
     func read(_ replica: Replica, from start: Offset, mayDiffer: Bool) -> Offset {
         let group = replica.group
         // A damaged log is read again after its repair.
-        let end = try? replica.log.snapshot.forEachRecord(from: start, of: replica.name) { record in
+        let end = try? replica.forEachRecord(from: start) { record in
             let known = logs[group]?[record.offset]?.record
             guard known != record else { return }
             if known != nil, !mayDiffer {
@@ -52,6 +52,11 @@ final class CompactionLedger {
             logs[group, default: [:]][record.offset] = Entry(record: record, time: timeline.now)
         }
         return end ?? start
+    }
+
+    /// The committed records of a partition, ascending, and when a replica first showed each.
+    func history(of group: GroupID) -> [(record: Record, time: Int64)] {
+        (logs[group] ?? [:]).sorted { $0.key < $1.key }.map { ($1.record, $1.time) }
     }
 
     /// Whether a record of a compacted topic is a tombstone or superseded.
@@ -73,7 +78,7 @@ final class CompactionLedger {
         let snapshot = replica.log.snapshot
         var present: Set<Offset> = []
         // The check of the acknowledged records reports a log that stays unreadable.
-        let read = try? snapshot.forEachRecord(from: .zero, of: replica.name) {
+        let read = try? replica.forEachRecord(from: .zero) {
             present.insert($0.offset)
         }
         guard read != nil else { return [:] }

@@ -224,7 +224,12 @@ struct Convergence {
                         == (placement.replicas.count > 1
                             ? .always : SyncPolicy(settings.durability)),
                 "the log of \(replica.name) has other settings than its topic")
-            guard log.compaction != nil, world.plan.compaction?.isSlow == false else { continue }
+            try expect(
+                !replica.isReady || replica.log.uploadNeed == nil || state.remote.isDisputed,
+                "\(replica.name) is not uploaded")
+            guard log.compaction != nil, world.plan.compaction?.isSlow == false,
+                !replica.log.hasArchivedRecords
+            else { continue }
             try expect(
                 replica.log.cleanOffset == replica.log.highWatermark && !replica.log.awaitsHorizon
                     || log.compaction?.lagMax == .max,

@@ -20,6 +20,8 @@ final class OffsetLedger {
 
     private let timeline: Timeline
     private var entries: [Entry] = []
+    /// All acknowledged commits.
+    private(set) var history: [(group: String, topic: TopicID, offset: Offset, time: Int64)] = []
 
     init(_ timeline: Timeline) { self.timeline = timeline }
 
@@ -32,6 +34,7 @@ final class OffsetLedger {
         else { return }
         entries.removeAll { $0.group == group && $0.topic == topic }
         entries.append(Entry(group: group, topic: topic, offset: offset, log: log, term: term))
+        history.append((group, topic, offset, timeline.now))
         timeline.report.commits += 1
     }
 

@@ -42,6 +42,8 @@ final class RecordLedger {
     /// The highest durable log start of each partition, and the term in which it was seen first.
     private var starts: [GroupID: (offset: Offset, term: Term)] = [:]
     private var producerIDs: Set<Int64> = []
+    /// The records that were repeated after their first copy could be evicted.
+    var lateSerials: Set<UInt64> = []
 
     init(_ timeline: Timeline, skewMax: Int64, compactions: CompactionLedger) {
         self.compactions = compactions
@@ -79,10 +81,11 @@ final class RecordLedger {
         let defaults = TopicDefaults(of: state, configured: configured)
         for topic in state.topics {
             let settings = defaults.settings(of: topic).values
-            let period =
+            var period =
                 settings.cleanupPolicy.deletes
                 ? Period(age: settings.retentionMilliseconds, bytes: settings.retentionBytes)
                 : Period(age: -1, bytes: -1)
+            if settings.logSettings.archive.mode == .deleting { period.bytes = 0 }
             var known = periods[topic.id] ?? []
             if let last = known.last {
                 guard (last.age, last.bytes) != (period.age, period.bytes) else { continue }
@@ -141,7 +144,9 @@ final class RecordLedger {
 
     /// Takes the log start that a replica's group has agreed on, or that an only replica has synced.
     func noteStart(of replica: Replica) {
-        let start = replica.hasCopies ? replica.log.agreedStart : replica.log.durable.start
+        let log = replica.log
+        guard replica.hasCopies || log.archive == nil || replica.isSynced else { return }
+        let start = replica.hasCopies ? log.agreedStart : min(log.durable.start, log.logStartOffset)
         guard start > starts[replica.group]?.offset ?? .zero else { return }
         starts[replica.group] = (start, replica.raft.term)
     }
@@ -172,11 +177,13 @@ final class RecordLedger {
         var serials = removed
         var latest: [[UInt8]: UInt64] = [:]
         do throws(Fault) {
-            try replica.log.snapshot.forEachRecord(from: .zero, of: replica.name) {
+            try replica.forEachRecord(from: .zero) {
                 record in
                 let (producer, serial) = record.origin
                 serials[record.offset] = serial
-                if latest.updateValue(serial, forKey: producer) ?? 0 >= serial {
+                if latest.updateValue(serial, forKey: producer) ?? 0 >= serial,
+                    !lateSerials.contains(serial)
+                {
                     timeline.fail("offset \(record.offset) of \(replica.name) is out of order")
                 }
             }

@@ -49,8 +49,11 @@ struct ShardProbe {
         if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
         callers.start = replica.log.logStartOffset
         world.records.noteStart(of: replica)
+        world.archives?.check(replica)
         let isOfTopic = replica.group.topic != GroupsTopic.id
-        if world.plan.compaction != nil, callers.spec.topicSettings != nil, isOfTopic {
+        if world.plan.compaction != nil || world.store != nil, callers.spec.topicSettings != nil,
+            isOfTopic
+        {
             let mayDiffer =
                 world.records.mayHaveLostRecords(replica.group) || world.plan.relaxesDurability
             callers.readEnd = world.compactions.read(
@@ -111,6 +114,9 @@ struct ShardProbe {
         case .reopened: timeline.mark(.logReopened)
         case .reopeningFailed(let fault): checkOpening(of: spec.name, failedWith: fault)
         case .settingsFailed, .cleaning(.progressed): break
+        case .archive(let event):
+            process.trace("\(spec.name): \(event)")
+            if case .fenced = event { timeline.mark(.uploadFenced) }
         case .repair(let event):
             process.trace("\(spec.name): \(event)")
             if event == .repaired { timeline.mark(.rangeRepaired) }

@@ -52,6 +52,13 @@ final class TransactionLedger {
         return serial
     }
 
+    func has(_ serial: UInt64) -> Bool { owners[serial] != nil }
+
+    /// The acknowledged records of the transaction that has committed an offset.
+    func records(besides serial: UInt64) -> [(serial: UInt64, group: GroupID, offset: Offset)] {
+        owners[serial]?.records ?? []
+    }
+
     func noteCommit(of entry: Entry) {
         entry.isCommitted = true
         timeline.report.transactions += 1
@@ -95,7 +102,7 @@ final class TransactionLedger {
             snapshot.lastStableOffset >= start || !replica.log.damagedEntries.isEmpty,
             "the last stable offset of \(replica.name) has fallen")
         // A damaged log is read again after its repair.
-        let end = try? snapshot.forEachRecord(from: start, of: replica.name) { record in
+        let end = try? replica.forEachRecord(from: start) { record in
             noteVisible(record.origin.serial, in: "offset \(record.offset) of \(replica.name)")
         }
         return min(end ?? start, snapshot.lastStableOffset)
@@ -107,7 +114,7 @@ final class TransactionLedger {
         for replica in replicas {
             var found: [Offset: UInt64] = [:]
             // The check of the acknowledged records reports a log that is unreadable.
-            _ = try? replica.log.snapshot.forEachRecord(from: .zero, of: replica.name) { record in
+            _ = try? replica.forEachRecord(from: .zero) { record in
                 found[record.offset] = record.origin.serial
                 noteVisible(record.origin.serial, in: "offset \(record.offset) of \(replica.name)")
             }

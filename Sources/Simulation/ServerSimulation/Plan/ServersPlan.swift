@@ -62,6 +62,8 @@ struct ServersPlan {
     let hasShares: Bool
     /// Whether an operator deletes records from the front of partitions.
     let trims: Bool
+    /// `nil` for servers without a bucket.
+    let remote: RemotePlan?
     let acts: [PlannedFault<ActKind>]
 
     init(_ random: inout SplitMix64, _ options: ServersOptions) {
@@ -80,7 +82,8 @@ struct ServersPlan {
             ? ["a", "a", "b", "b", "c", "c", "a"] : Array(repeating: "", count: Self.machinesMax)
         defaultsDiffer = random.happens(percent: 40)
         relaxesDurability = random.happens(percent: 20)
-        featureLevelMax = random.happens(percent: 15) && !options.hasShares ? 3 : .max
+        featureLevelMax =
+            random.happens(percent: 15) && !options.hasShares && !options.hasBucket ? 3 : .max
         metadataSnapshotBytes = random.pick([512, 4096, 1 << 20])
         groupSnapshotBytes = random.pick([256, 1 << 20])
         housekeeping = random.pick([500, 1000, 5000])
@@ -111,6 +114,8 @@ struct ServersPlan {
         hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
         (hasGroups, hasShares) = (options.hasGroups, options.hasShares)
         trims = aside.happens(percent: repairs.damagesFiles ? 50 : 10)
+        remote =
+            options.hasBucket ? RemotePlan(&aside, duration: duration, isCopied: probesCopies) : nil
     }
 
     var hasMembers: Bool { hasGroups || hasShares }

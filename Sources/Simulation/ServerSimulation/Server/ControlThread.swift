@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -8,6 +9,7 @@ internal import Faults
 internal import HostCore
 internal import Records
 internal import Replication
+internal import SimulatedDisk
 internal import SimulationCore
 
 /// The owner of a server's ``ControlCore/ControlNode``: takes inputs after a delay, and performs outputs.
@@ -156,6 +158,15 @@ final class ControlThread {
         case .call(let server, let kind, let payload, let timeout, let ticket):
             process.peers.call(server, kind.rawValue, payload, timeout: timeout) { [self] in
                 receive(.called(ticket, $0))
+            }
+        case .bucket(let task, let ticket):
+            guard let bucket = process.bucket else {
+                preconditionFailure("a task without a bucket")
+            }
+            process.world.store?.perform(at: process) {
+                task(bucket)
+            } then: { [self] in
+                receive(.stored(ticket, $0))
             }
         case .tell(let servers, let note): process.peers.tell(servers, note)
         case .peers(let servers, let lost, let lastServer):

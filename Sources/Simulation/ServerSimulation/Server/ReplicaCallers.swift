@@ -9,6 +9,7 @@ internal import Participation
 internal import RaftCore
 internal import Records
 internal import Replication
+internal import SimulatedDisk
 
 /// The appends and confirmations that wait for one open replica.
 final class ReplicaCallers: ShardReplica {
@@ -20,7 +21,12 @@ final class ReplicaCallers: ShardReplica {
         /// The batches that the node has not taken yet.
         var queued: [Append] = []
 
-        init(of spec: ReplicaSpec) { (name, group) = (spec.name, spec.group) }
+        /// The bucket from which checks read archived records.
+        let bucket: SimulatedBucket?
+
+        init(of spec: ReplicaSpec, in world: World) {
+            (name, group, bucket) = (spec.name, spec.group, world.store?.bucket)
+        }
 
         func takeQueued() -> [Append] {
             defer { queued = [] }

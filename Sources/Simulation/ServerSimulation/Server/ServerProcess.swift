@@ -18,6 +18,8 @@ final class ServerProcess {
     let directory: DataDirectory
     let identity: NodeIdentity
     let address: String
+    /// The bucket that the settings of this start name.
+    let bucket: SimulatedBucket?
     var membership: StoreMembership?
     var random: SplitMix64
     var policy: LinkPolicy
@@ -52,8 +54,19 @@ final class ServerProcess {
         uptime = random.time(0...1_000_000)
         let counts = world.plan.shardCounts
         shardCount = counts.count == 1 ? counts[0] : random.pick(counts)
-        if machine.shardCount ?? shardCount != shardCount { timeline.mark(.shardCountChanged) }
+        if machine.shardCount ?? shardCount != shardCount {
+            world.timeline.mark(.shardCountChanged)
+        }
         machine.shardCount = shardCount
+        // The first server to use a bucket would make the wrong one the cluster's.
+        let mayBeWrong =
+            world.history.state.remote.token != nil && world.timeline.now < world.plan.duration
+            && !world.isHeir
+        let isWrong = mayBeWrong ? random.happens(percent: 5) : false
+        bucket = isWrong ? SimulatedBucket() : world.store?.bucket
+        guard isWrong else { return }
+        timeline.mark(.wrongBucketNamed)
+        after(random.time(500...3000)) { world.crash(machine, .kill, downFor: 10) }
     }
 
     var number: UInt32 { identity.server }
@@ -117,6 +130,7 @@ final class ServerProcess {
         settings.metadataSnapshotBytes = plan.metadataSnapshotBytes
         settings.featureLevelMax = machine.featureLevelMax
         settings.holdsGroupLog = coordinators.isMoving
+        settings.remote = plan.remote?.points
         let metadata = try shards.thread(of: .metadata).openInternal(
             .metadata(of: identity, segmentSize: plan.metadataSnapshotBytes * 2, hasPeers: hasPeers)
         )

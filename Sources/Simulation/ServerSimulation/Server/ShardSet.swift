@@ -37,7 +37,8 @@ final class ShardSet {
         }
         let commons = NodeCommons(
             shardCount: router.count, journal: SharedJournal(journal) { nil }, wal: writer,
-            copyBytesPerSecond: nil, locks: { nil })
+            copyBytesPerSecond: nil,
+            producers: ProducerTally(idleMin: plan.remote?.retryTime ?? .max), locks: { nil })
         self.commons = commons
         var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
         settings.housekeepingMilliseconds = plan.housekeeping

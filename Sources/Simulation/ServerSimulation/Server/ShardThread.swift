@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -48,6 +49,10 @@ final class ShardThread {
         if let plan = process.world.plan.compaction {
             host.cleaner.configure(plan.cleaner, seed: process.random.next())
         }
+        if let plan = process.world.plan.remote, let bucket = process.bucket {
+            host.archiver.configure(bucket, seed: process.random.next())
+            (host.archiver.pageCount, host.archiver.retryPause) = (plan.pageCount, 300)
+        }
         host.inquiries.interval = TransactionPort.inquiryInterval
         loop = Loop(host, in: process.directory)
         for record in records where !record.isForgotten { self.records[record.group] = record }
@@ -75,7 +80,8 @@ final class ShardThread {
             in: process.directory, record: records[spec.group], now: process.time.wall,
             seed: process.random.next())
         let callers = ReplicaCallers(
-            partition: .init(of: spec), replica: replica, spec: spec, isSucceeding: false)
+            partition: .init(of: spec, in: world), replica: replica, spec: spec, isSucceeding: false
+        )
         submit { $0.adopt(callers) }
         return replica
     }
@@ -101,7 +107,7 @@ final class ShardThread {
                     _ = try open(spec)
                 } catch {
                     probe.checkOpening(of: spec.name, failedWith: error)
-                    order(.reopen(.init(of: spec), spec, after: error))
+                    order(.reopen(.init(of: spec, in: world), spec, after: error))
                 }
             }
             resume()
@@ -286,10 +292,14 @@ final class ShardThread {
                     $0.issuePermit { [self] permit in submit { $0.receive(permit) } }
                 }
             case .run(let job, _):
-                inBackground { [self] in
+                guard case .upload = job, let store = world.store else {
+                    inBackground({ [self] in run(job) }, then: { $0.end($1) })
+                    continue
+                }
+                store.perform(at: process) { [self] in
                     run(job)
-                } then: {
-                    $0.end($1)
+                } then: { [self] ended in
+                    submit { $0.end(ended) }
                 }
             // A real server only logs the failure too.
             case .mark(let callers): try? callers.spec.markIncomplete(in: process.directory)
@@ -377,6 +387,7 @@ final class ShardThread {
     private func look(at loop: Loop) {
         let (host, isFull) = (loop.host, process.machine.isDiskFull)
         host.node.writeAheadLog?.isShortOfSpace = isFull
+        host.archiver.isShortOfSpace = isFull
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         _ = loop.tend()
         performOutputs(of: loop)
@@ -399,7 +410,7 @@ final class ShardThread {
 
     private func scrub(_ host: ReplicaHost) {
         for replica in host.node.sortedReplicas where !replica.raft.hasFailed {
-            for path in replica.damagedStores { host.repairs.suspect(replica.group, store: path) }
+            for path in replica.damagedStores { host.suspect(replica.group, store: path) }
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import GroupCore
@@ -246,7 +247,7 @@ final class ShareLedger {
     // MARK: At rest
 
     /// Throws while a visible record lacks an acceptance or a dead letter since the last reset.
-    func checkSettled(_ partition: GroupPartition, in log: LogSnapshot) throws(Convergence
+    func checkSettled(_ partition: GroupPartition, in log: WholeLog) throws(Convergence
         .Difference)
     {
         guard let settings else { return }
@@ -263,7 +264,7 @@ final class ShareLedger {
         var next = log.logStartOffset
         while next < log.highWatermark {
             // The check of the acknowledged records reports the reason.
-            guard let found = try? log.read(from: next, bytesMax: 1 << 20, verifying: true).batches,
+            guard let found = try? log.read(from: next, bytesMax: 1 << 20),
                 found.nextOffset > next
             else { throw Convergence.Difference(text: "\(partition.name) cannot be read") }
             for (record, term) in found.filtered(for: isolation).records

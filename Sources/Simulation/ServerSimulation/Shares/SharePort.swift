@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ArchiveCore
 internal import ClusterCore
 internal import CommitLog
 internal import ControlCore
@@ -20,7 +21,7 @@ final class SharePort: ShareHost {
     private var hasEnded = false
     private var steps: [() -> Void] = []
     /// The partitions that this server leads, as their shards have published them.
-    private var led: [GroupID: (term: Term, log: LogSnapshot)] = [:]
+    private var led: [GroupID: (term: Term, log: WholeLog)] = [:]
     private var watched: Set<GroupPartition> = []
     /// The state epoch of each partition's last write, which tells its share leaders apart.
     private var epochs: [GroupPartition: UInt64] = [:]
@@ -52,7 +53,7 @@ final class SharePort: ShareHost {
     func note(_ replica: Replica, leading term: Term?) {
         let group = replica.group
         guard group != .metadata, group != .consumerGroups else { return }
-        led[group] = term.map { ($0, replica.log.snapshot) }
+        led[group] = term.map { ($0, replica.wholeLog) }
         let partition = GroupPartition(
             topicID: group.topic.number, partition: Int32(group.partition))
         if let term { ledger.noteStart(replica.log.logStartOffset, of: partition, in: term) }
@@ -111,7 +112,7 @@ final class SharePort: ShareHost {
         else { throw ReplicaCallers.notLeader }
         return ShareLog(
             topic: topic.name, term: term, bounds: log.logStartOffset..<log.highWatermark,
-            lastStableOffset: log.lastStableOffset)
+            lastStableOffset: log.snapshot.lastStableOffset)
     }
 
     func watch(_ partition: GroupPartition, _ isWatched: Bool) {
@@ -136,8 +137,7 @@ final class SharePort: ShareHost {
         let results = reads.map { read in
             inspect(read.partition) { log throws(LogError) in
                 try log.limited(to: read.isolation).read(
-                    from: read.offset, bytesMax: read.bytesMax, verifying: true
-                ).batches
+                    from: read.offset, bytesMax: read.bytesMax)
             }
         }
         process.after(process.diskTime()) { [self] in submit { completion(results) } }
@@ -145,7 +145,7 @@ final class SharePort: ShareHost {
 
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (LogSnapshot, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
         then completion: @escaping Completion<Offset>
     ) {
         process.after(process.diskTime()) { [self] in
@@ -155,7 +155,7 @@ final class SharePort: ShareHost {
     }
 
     private func inspect<Value>(
-        _ partition: GroupPartition, _ query: (LogSnapshot) throws(LogError) -> Value
+        _ partition: GroupPartition, _ query: (WholeLog) throws(LogError) -> Value
     ) -> Result<Value, Fault> {
         guard let log = led[partition.log]?.log else { return .failure(ReplicaCallers.notLeader) }
         return Result { () throws(LogError) in try query(log) }.mapError {

@@ -184,6 +184,7 @@ final class ClusterOperator {
         timeline.trace("servers \(lost.sorted()) are lost")
         world.transactions.mayHaveLost = true
         world.ownership.mayHaveLost = true
+        world.archives?.noteLoss()
         for group in groups where needs(lost, group) {
             guard let placement = state.placement(of: group) else {
                 world.history.noteLoss(survivors: survivors)
@@ -228,6 +229,14 @@ final class ClusterOperator {
     func keepUp() {
         timeline.after(500) { [self] in keepUp() }
         giveUpIrreplaceable()
+        // A recovery may have lost the knowledge of the newest points.
+        if state.remote.isDisputed, world.archives?.isCopied == false, isIdle,
+            isDue("adopt", every: 2000)
+        {
+            world.request("adopt", &random) { node, done throws(Fault) in
+                try node.remote.adopt(then: done)
+            }
+        }
         // A damaged store comes back as its successor, without an operator.
         let gone = abandoned + world.removedStores + world.refusableStores
         let dead = world.deadServers.filter { number in

@@ -44,7 +44,8 @@ final class Committer {
         next = Offset(next.rawValue + 1)
         let (topic, offset) = (random.pick(topics), next)
         let entry = OffsetCommit.Entry(
-            topic: topic.name, topicID: topic.id.number, partition: 0, offset: offset)
+            topic: topic.name, topicID: topic.id.number, partition: 0, offset: offset,
+            metadata: world.store == nil ? "" : "\(offset)")
         let request = GroupRequest.offsetCommit(OffsetCommit(groupID: group, entries: [entry]))
         process.coordinators.request(request, of: log) { [world] response, term in
             guard case .offsetCommit(let answer)? = response, answer.errors == [nil] else { return }

@@ -106,6 +106,12 @@ final class Producer {
         )
         .batch(of: ProducerIdentity(id: id, epoch: 0), sequence: batch.sequence)
         process.shards.thread(of: batch.group).append(buffer, to: batch.group) { [self] result in
+            if let plan = world.plan.remote,
+                world.timeline.now - batch.time >= plan.retryTime - world.plan.housekeeping - 2
+                    * world.plan.skewMax || world.hasClockJumped
+            {
+                world.records.lateSerials.insert(batch.serial)
+            }
             if case .success(let appended) = result {
                 process.trace(
                     "acknowledges offset \(appended.offsets.lowerBound) of \(batch.group)")
@@ -129,7 +135,9 @@ final class Producer {
             if random.happens(percent: 5) { id = nil }
             resume(after: random.exponential(mean: world.plan.clientPause))
         case .failure(let fault) where fault.code == .outOfOrderSequence:
-            if !world.records.mayHaveLostRecords(batch.group) {
+            if !world.records.mayHaveLostRecords(batch.group),
+                !world.records.lateSerials.contains(batch.serial)
+            {
                 world.timeline.fail("a producer's batch is refused: \(fault)")
             }
             (id, pending) = (nil, nil)

@@ -41,11 +41,21 @@ struct TopicOperator {
         case "durability":
             world.plan.relaxesDurability ? random.pick(["fsync", "os", "interval(200)"]) : "fsync"
         case "cleanup.policy": random.pick(["delete", "compact", "delete,compact"])
+        case "local.retention.ms": random.pick(["-1", "0", "\(salt)"])
+        case RemoteTopicSettings.enableName, "remote.log.copy.disable",
+            "remote.log.delete.on.disable":
+            random.pick(["true", "false"])
         default: "\(100_000 + salt)"
         }
     }
 
     private mutating func settingName() -> String {
+        if world.store != nil, random.happens(percent: 40) {
+            return random.pick([
+                RemoteTopicSettings.enableName, RemoteTopicSettings.enableName,
+                "remote.log.copy.disable", "remote.log.delete.on.disable", "local.retention.ms",
+            ])
+        }
         if world.plan.compaction != nil, random.happens(percent: 20) { return "cleanup.policy" }
         return random.pick([
             "retention.ms", "retention.ms", "retention.ms", "retention.bytes", "segment.ms",
@@ -63,6 +73,7 @@ struct TopicOperator {
         if let plan = world.plan.compaction, world.plan.featureLevelMax == .max {
             settings += plan.settings(&random)
         }
+        settings += world.plan.remote?.settings(&random) ?? []
         let needsCopies =
             world.plan.repairs.replicatesAll || world.machines.contains(where: \.isDamaged)
         let replicas: ReplicaCount = random.pick(

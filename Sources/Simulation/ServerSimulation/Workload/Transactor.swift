@@ -188,7 +188,9 @@ final class Transactor {
         var commit = OffsetCommit(
             groupID: group,
             entries: [
-                .init(topic: topic.name, topicID: topic.id.number, partition: 0, offset: offset)
+                .init(
+                    topic: topic.name, topicID: topic.id.number, partition: 0, offset: offset,
+                    metadata: world.store == nil ? "" : "\(offset)")
             ])
         commit.claim = Claim(
             id: id, producer: producer, participant: .group(Array(group.utf8)), adds: raisesEpochs)

@@ -95,6 +95,7 @@ struct Chaos {
         guard isOutvoted else { return }
         let jump: Int64 = random.pick([-7_200_000, 7_200_000])
         machine.skew += jump
+        world.hasClockJumped = true
         timeline.after(duration(200...3000)) { machine.skew -= jump }
     }
 

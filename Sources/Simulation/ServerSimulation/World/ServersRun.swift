@@ -34,6 +34,7 @@ struct ServersRun {
         begin()
         let group = plan.hasGroups ? GroupWorkload(in: world) : nil
         let shares = plan.hasShares ? ShareWorkload(in: world) : nil
+        let remote = plan.remote.map { RemoteProbe(in: world, $0) }
         timeline.run(until: plan.duration)
         timeline.trace("the faults end")
         world.isCalm = true
@@ -43,12 +44,16 @@ struct ServersRun {
         if let group { converge(group) }
         if let shares { drain(shares) }
         if plan.repairs.damagesFiles, timeline.failure == nil { probeDamage() }
+        remote?.finish { phase, check in
+            wait(atMost: Self.calmMax, phase) { _ throws(Convergence.Difference) in try check() }
+        }
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
         // By the seed and last, so that it changes nothing before it.
         let probesStops = seed % 5 == 2 && !plan.probesCopies && !plan.probesCutLink
         if probesStops, timeline.failure == nil { probeStops() }
         if world.history.state.featureLevel == 3 { timeline.mark(.levelHeld) }
+        remote?.end()
         world.end()
         timeline.report.time = timeline.now
         guard let message = timeline.failure else { return timeline.report }
@@ -220,6 +225,7 @@ struct ServersRun {
         let isRenamed = world.random.happens(percent: 50)
         let spare = world.machines.filter { !$0.isWanted }.prefix(isRenamed ? members.count : 1)
         guard members.count > 1, !spare.isEmpty else { return }
+        world.archives?.isCopied = true
         for (machine, original) in zip(spare, members) {
             machine.disk = original.machine.disk.copy(seed: world.random.next())
             machine.clusterName = isRenamed ? "staging" : original.machine.clusterName

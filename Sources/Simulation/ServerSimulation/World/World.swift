@@ -23,6 +23,12 @@ final class World {
     let replicas: ReplicaLedger
     let schemas: SchemaLedger
     private(set) lazy var shares = ShareLedger(in: self)
+    /// The object store, which other clusters may share; `nil` without a bucket.
+    let store: BucketService?
+    let archives: ArchiveLedger?
+    /// Whether the cluster is a new one, which restores another.
+    var isHeir = false
+    var hasClockJumped = false
     var random: SplitMix64
     /// Whether the faults have ended.
     var isCalm = false
@@ -38,7 +44,7 @@ final class World {
     /// The wall clock at the beginning.
     static let epoch: Int64 = 1_700_000_000_000
 
-    init(_ plan: ServersPlan, timeline: Timeline, random: SplitMix64) {
+    init(_ plan: ServersPlan, timeline: Timeline, random: SplitMix64, store: BucketService? = nil) {
         var random = random
         self.plan = plan
         self.timeline = timeline
@@ -54,10 +60,20 @@ final class World {
         replicas = ReplicaLedger(timeline)
         schemas = SchemaLedger(timeline)
         history = MetadataHistory(timeline)
+        self.store =
+            store
+            ?? plan.remote.map {
+                BucketService($0, timeline, duration: plan.duration, random: random.fork())
+            }
+        archives = self.store.map { ArchiveLedger(timeline, $0.bucket) }
         self.random = random
+        if let archives { self.store?.ledgers.append(archives) }
         history.observer = {
-            [settings, records, compactions, replicas, schemas, machines] event, before, after in
-            if let event { settings.check(event, from: before, to: after) }
+            [settings, records, compactions, replicas, schemas, machines, archives]
+            event, before, after in
+            if let id = after.clusterID ?? machines[0].store { archives?.note(after, of: id) }
+            // An import brings the defaults of another cluster.
+            if let event, !before.isImporting { settings.check(event, from: before, to: after) }
             // Defaults that are not recorded act only on a server that is the only one.
             let only = machines.first { $0.name == after.servers.first?.name } ?? machines[0]
             records.noteSettings(of: after, configured: only.topicDefaults)
@@ -82,6 +98,9 @@ final class World {
         machine.founds = machine.index == 0
         machine.isStandalone = machine.index == 0 && plan.isStandalone
     }
+
+    /// The id of the cluster's folder in the bucket.
+    var clusterID: StoreID? { history.state.clusterID ?? machines[0].store }
 
     /// Whether no clock has jumped.
     var areClocksRight: Bool { machines.allSatisfy { abs($0.skew) <= plan.skewMax } }

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+internal import SimulatedDisk
+
+extension LogSnapshot {
+    /// Replays the committed records from an offset on, and returns the offset after them.
+    @discardableResult
+    func forEachRecord(
+        from start: Offset, of name: String, _ body: (Record) throws(Fault) -> Void
+    ) throws(Fault) -> Offset {
+        try replay(from: start, of: name, damagedIndex: { _ in }, body)
+    }
+}
+
+extension Replica {
+    /// The log with its archive, which is read without faults.
+    var wholeLog: WholeLog {
+        WholeLog(
+            log.snapshot, of: LogID(group), from: callers?.partition.bucket.map(UncachedSource.init)
+        )
+    }
+
+    /// Replays the committed records from an offset on, the archived ones too.
+    @discardableResult
+    func forEachRecord(from start: Offset, _ body: (Record) throws(Fault) -> Void) throws(Fault)
+        -> Offset
+    {
+        let stable = wholeLog.limited(to: .committed)
+        var next = max(start, stable.logStartOffset)
+        while next < min(stable.snapshot.localStart, stable.highWatermark) {
+            let read = Result { () throws(LogError) in
+                try stable.read(from: next, bytesMax: 1 << 20)
+            }
+            let batches = try read.mapError { Fault($0, of: name) }.get()
+            guard batches.nextOffset > next else {
+                throw Fault(.dataLoss, "offset \(next) is not read")
+            }
+            for (record, _) in batches.filtered(for: .committed).records where record.offset >= next
+            { try body(record) }
+            next = batches.nextOffset
+        }
+        return try stable.snapshot.forEachRecord(from: next, of: name, body)
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Buckets
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// The object store of a run: it has outages, and work on it may pause for long.
+final class BucketService {
+    let bucket: SimulatedBucket
+    /// The checks of the clusters that use the bucket.
+    var ledgers: [ArchiveLedger] = []
+    private let timeline: Timeline
+    private let plan: RemotePlan
+    private var random: SplitMix64
+    /// When the faults end, and when the present outage does.
+    private let duration: Int64
+    private var outageEnd: Int64 = 0
+
+    init(_ plan: RemotePlan, _ timeline: Timeline, duration: Int64, random: SplitMix64) {
+        (self.plan, self.timeline, self.duration, self.random) = (plan, timeline, duration, random)
+        bucket = SimulatedBucket(seed: self.random.next())
+        keepUp()
+    }
+
+    private var isFaulty: Bool { timeline.now < duration }
+
+    private func keepUp() {
+        timeline.after(random.time(1...3000)) { [self] in
+            if bucket.landLateWrites() { timeline.mark(.lateObjectWrite) }
+            checkDeletions()
+            if plan.failurePercent > 0, random.happens(percent: 10) {
+                outageEnd = timeline.now + random.time(200...4000)
+            }
+            keepUp()
+        }
+    }
+
+    /// Does work on the bucket after a delay, and continues after another one.
+    func perform<Outcome>(
+        at process: ServerProcess, _ work: @escaping () -> Outcome,
+        then resume: @escaping (Outcome) -> Void
+    ) {
+        process.after(delay()) { [self] in
+            bucket.failurePercent =
+                !isFaulty ? 0 : timeline.now < outageEnd ? 100 : plan.failurePercent
+            let outcome = work()
+            bucket.failurePercent = 0
+            checkDeletions()
+            process.after(delay()) { resume(outcome) }
+        }
+    }
+
+    private func delay() -> Int64 {
+        isFaulty && random.happens(percent: plan.pausePercent)
+            ? random.time(0...5000) : random.exponential(mean: 3)
+    }
+
+    private func checkDeletions() {
+        for key in bucket.takeDeleted() {
+            timeline.trace("deletes \(key)")
+            timeline.mark(.objectSwept)
+            for ledger in ledgers { ledger.checkDeletion(of: key) }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import SimulationCore
+
+/// Runs the restores of a run, and checks at its end that points are made and garbage is deleted.
+final class RemoteProbe {
+    typealias Wait = (_ phase: String, () throws(Convergence.Difference) -> Void) -> Void
+
+    private unowned let world: World
+    private var random: SplitMix64
+    private var drills: [RestoreDrill] = []
+
+    init(in world: World, _ plan: RemotePlan) {
+        self.world = world
+        random = world.random.fork()
+        guard let time = plan.drillTime else { return }
+        world.timeline.after(time) { [self] in
+            if drills.isEmpty { drills = [RestoreDrill(of: world, random: random.fork())] }
+        }
+    }
+
+    /// Waits for the restores, compares them, and then waits for the sweeps.
+    func finish(waiting wait: Wait) {
+        awaitPoint(of: world, wait)
+        if world.plan.remote?.drillTime != nil {
+            if drills.isEmpty { drills = [RestoreDrill(of: world, random: random.fork())] }
+            check(drills[0], wait)
+        }
+        if let first = drills.first, random.happens(percent: 25), world.timeline.failure == nil {
+            awaitPoint(of: first.world, wait)
+            drills.append(RestoreDrill(of: first.world, random: random.fork()))
+            check(drills[1], wait)
+            world.timeline.mark(.heirRestored)
+        }
+        for drill in drills { drill.end() }
+        guard world.archives?.mayHaveLost == false else { return }
+        wait("after the last point") { [self] () throws(Convergence.Difference) in
+            for heir in drills.compactMap(\.world.clusterID) {
+                world.request("release", &random) { node, done throws(Fault) in
+                    try node.remote.release(heir, then: done)
+                }
+            }
+            try world.archives?.checkIsSwept()
+        }
+    }
+
+    /// Waits for a point that has all records so far.
+    private func awaitPoint(of world: World, _ wait: Wait) {
+        let time = World.epoch + world.timeline.now + world.plan.skewMax
+        wait("after the faults") { () throws(Convergence.Difference) in
+            let oldest = world.history.state.remote.points.last?.oldestTime ?? 0
+            guard (time..<(time + 3_600_000)).contains(oldest) else {
+                throw Convergence.Difference(text: "there is no current restore point")
+            }
+        }
+    }
+
+    private func check(_ drill: RestoreDrill, _ wait: Wait) {
+        wait("after a restore") { () throws(Convergence.Difference) in
+            guard drill.point != nil else { throw Convergence.Difference(text: "it does not end") }
+            try Convergence(drill.world).checkRest()
+        }
+        // The heir of an heir has the records of the first point too.
+        guard let point = drills[0].point, world.timeline.failure == nil else { return }
+        RestoreCheck(source: world, heir: drill.world, point: point).run()
+    }
+
+    /// Releases everything that refers to the worlds.
+    func end() {
+        for drill in drills { drill.world.end() }
+        drills = []
+    }
+}
