@@ -29,6 +29,17 @@ struct ServersSimulatorTests {
         #expect(try ServersSimulator.run(seed: 2, options).digest == report.digest)
     }
 
+    @Test("evict, sweep and restore with a bucket")
+    func bucket() throws {
+        var options = ServersOptions()
+        (options.hasBucket, options.serverCount) = (true, 3)
+        var total = ServersReport()
+        for seed: UInt64 in 1...4 { total.add(try ServersSimulator.run(seed: seed, options)) }
+        for mark in [ServersMark.segmentEvicted, .objectSwept, .clusterRestored] {
+            #expect(total.marks.contains(mark))
+        }
+    }
+
     @Test("repeat a run exactly, and run otherwise without an act")
     func determinism() throws {
         let digest = try run(5, servers: 3).digest

@@ -13,7 +13,9 @@ enum RemoteText {
 
     static func line(of point: Cordwood_V1_RestorePoint) -> String {
         "newest restore point: \(point.number), \(span(point.ageMs)) old, "
-            + "loss window \(span(point.lossWindowMs))"
+            + (point.oldestTimeMs > 0
+                ? "loss window \(span(point.lossWindowMs))"
+                : "lacks partitions whose first upload is unfinished")
     }
 
     static func json(of point: Cordwood_V1_RestorePoint) -> JSON {
@@ -33,7 +35,9 @@ enum RemoteText {
                 [
                     .count("point", Int(clamping: point.number)), .text("time", time(point.timeMs)),
                     .text("age", span(point.ageMs)),
-                    .text("complete_until", time(point.oldestTimeMs)),
+                    .text(
+                        "complete_until",
+                        point.oldestTimeMs > 0 ? time(point.oldestTimeMs) : "incomplete"),
                 ]
             }
             return "cluster \(Listing.printable(stored.cluster))"

@@ -29,7 +29,10 @@ struct RestoreText {
             let name = "\(topic.name) (\(HumanText.noun(Int(topic.partitions), "partition")))"
             let offsets = HumanText.noun(Int(topic.offsets), "offset")
             return topic.hasTimeMs
-                ? "\(name): returns with \(offsets), complete until \(RemoteText.time(topic.timeMs))"
+                ? "\(name): returns with \(offsets), "
+                    + (topic.timeMs > 0
+                        ? "complete until \(RemoteText.time(topic.timeMs))"
+                        : "but its first upload was unfinished")
                 : topic.offsets > 0
                     ? "\(name): returns with \(offsets) from before its uploads were stopped"
                     : "\(name): returns empty, because it was not uploaded"

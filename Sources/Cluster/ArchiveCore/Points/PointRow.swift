@@ -10,11 +10,14 @@ package struct PointRow: Sendable, Equatable {
     package var log: LogID
     /// `nil` if the log has no archive.
     package var state: ArchiveState?
+    /// The log start offset, which may have risen since the state was appended.
+    package var start = Offset.zero
     /// The highest term of the log's group that is known.
     package var term: Term
     /// The term of the last archived entry.
     package var lastTerm = Term.zero
     /// A time up to which the archive has all committed records; `.none` if the log is not uploaded.
+    /// It is 0 if the first upload is unfinished.
     package var time = Timestamp.none
 
     package init(log: LogID, state: ArchiveState?, term: Term) {
@@ -26,14 +29,18 @@ package struct PointRow: Sendable, Equatable {
     /// The offset after the records that a restore brings back.
     package var end: Offset { state?.tailEnd.offset ?? .zero }
 
-    /// Reads: topic id, u32 partition, u64 term, u64 last term, i64 time, u8 1 and the state, or 0.
+    /// Reads: topic id, u32 partition, u64 term, u64 last term, i64 time, i64 start, u8 1 and the
+    /// state, or 0.
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         log = try LogID(&reader)
         term = Term(try reader.integer(UInt64.self))
         lastTerm = Term(try reader.integer(UInt64.self))
         time = Timestamp(rawValue: try reader.integer())
+        start = Offset(try reader.integer(Int64.self))
         state = try reader.integer(UInt8.self) == 0 ? nil : try ArchiveState(&reader)
-        guard term <= .max, lastTerm <= .max else { throw ByteReader.Malformed() }
+        guard term <= .max, lastTerm <= .max, start >= .zero, start <= end else {
+            throw ByteReader.Malformed()
+        }
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -41,6 +48,7 @@ package struct PointRow: Sendable, Equatable {
         bytes.appendBigEndian(term.rawValue)
         bytes.appendBigEndian(lastTerm.rawValue)
         bytes.appendBigEndian(time.rawValue)
+        bytes.appendBigEndian(start.rawValue)
         bytes.append(state == nil ? 0 : 1)
         bytes += state?.payload ?? []
     }

@@ -86,14 +86,14 @@ struct BucketReview {
             let interval = reports.map(\.bucket.pointInterval).max(), interval > 0,
             let now = (reports.first { $0.server == survey.asker } ?? reports.first)?.time
         else { return nil }
-        let point = remote.points.last
+        let point = remote.completePoint
         let window = point?.lossWindow(at: now) ?? reports.map(\.bucket.uptime).max() ?? 0
         guard window / Self.intervalsMax > interval else { return nil }
         let span = window < 120_000 ? "\(window / 1000) s" : "\(window / 60_000) min"
         return ClusterProblem(
             "restore-point-overdue", like: .behind, isWarning: true,
             point == nil
-                ? "the cluster has no restore point, so the bucket cannot restore it"
+                ? "the cluster has no restore point with all uploaded partitions"
                 : "a restore would lose the records of the last \(span), which is more than "
                     + "\(Self.intervalsMax) times remote.point.interval",
             remedy: "See `cordwood remote status` for failures and the upload backlog. Each "

@@ -9,7 +9,7 @@ package struct RemoteState: Sendable, Equatable {
         package var name: PointName
         /// When its round began, in milliseconds since 1970.
         package var time: Int64
-        /// The earliest time up to which it has the records of a partition.
+        /// The earliest time up to which it has the records of a partition; 0 if it has none of one.
         package var oldestTime: Int64
 
         package init(name: PointName, time: Int64, oldestTime: Int64) {
@@ -50,6 +50,9 @@ package struct RemoteState: Sendable, Equatable {
     package internal(set) var restoration: Restoration?
 
     init() {}
+
+    /// The newest point, unless the first upload of a partition is missing from it.
+    package var completePoint: Point? { points.last.flatMap { $0.oldestTime > 0 ? $0 : nil } }
 
     /// Whether the bucket's point of this name cannot be one of this cluster.
     package func isForeign(_ name: PointName) -> Bool {

@@ -91,7 +91,7 @@ package final class ControlNode {
         entry = ClusterEntry(context, proposals, gate)
         bucket = BucketWatch(context, proposals, metadata, gate)
         rounds = PointRounds(context, proposals, metadata, bucket)
-        restorer = Restorer(context, proposals, metadata, bucket)
+        restorer = Restorer(context, proposals, metadata, bucket, reconciler)
         remote = RemoteChanges(context, proposals, bucket)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)

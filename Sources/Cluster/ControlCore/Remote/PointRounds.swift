@@ -82,7 +82,7 @@ final class PointRounds {
                 isRunning = false
                 return
             }
-            guard name.number % settings.sweepCount == 0 else {
+            guard name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs else {
                 isRunning = false
                 return
             }
@@ -241,8 +241,12 @@ final class PointRounds {
             let known = context.view.leader(of: log.group)?.term ?? .zero
             var row = pass.rows[log] ?? earlier[log] ?? PointRow(log: log, state: nil, term: known)
             row.term = max(row.term, known)
-            let isCurrent = pass.rows[log] != nil || row.time == .none
-            row.time = !isUploaded ? .none : isCurrent ? pass.time : row.time
+            if !isUploaded || pass.rows[log] != nil {
+                row.time = isUploaded ? pass.time : .none
+            } else if row.time == .none {
+                // A log that the last point lacks had no records at its time.
+                row.time = (earlier[log] == nil ? last?.time : nil) ?? Timestamp(rawValue: 0)
+            }
             return row
         }
     }

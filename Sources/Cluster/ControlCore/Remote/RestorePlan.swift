@@ -2,7 +2,6 @@
 
 internal import ArchiveCore
 package import ClusterCore
-internal import CommitLog
 internal import Records
 
 /// The content of a restore point, as an operator sees it before the restore.
@@ -14,7 +13,8 @@ package struct RestorePlan: Sendable, Equatable {
         package var isUploaded: Bool
         /// The offsets that return, over all partitions.
         package var offsetCount: Int64 = 0
-        /// The time up to which all its records return, in milliseconds since 1970; `nil` unless uploaded.
+        /// The time up to which all its records return, in milliseconds since 1970; `nil` unless uploaded,
+        /// and 0 if the first upload of a partition was unfinished.
         package var time: Int64?
     }
 
@@ -35,9 +35,7 @@ package struct RestorePlan: Sendable, Equatable {
             var topic = Topic(
                 name: stored.name, partitionCount: stored.partitionCount, isUploaded: time != nil)
             topic.time = time?.rawValue
-            for state in rows.compactMap(\.state) {
-                topic.offsetCount &+= max(0, state.tailEnd.offset.rawValue - state.start.rawValue)
-            }
+            for row in rows { topic.offsetCount &+= row.end.rawValue - row.start.rawValue }
             return topic
         }
     }

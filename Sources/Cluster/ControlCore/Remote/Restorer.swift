@@ -22,14 +22,16 @@ final class Restorer {
     private let proposals: Proposals
     private let metadata: MetadataLog
     private let watch: BucketWatch
+    private let reconciler: ReplicaReconciler
     /// The time of the next step; `.max` while one runs.
     private var nextStep = Int64.min
     private var source: RestoreSource?
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ watch: BucketWatch
+        _ watch: BucketWatch, _ reconciler: ReplicaReconciler
     ) {
+        self.reconciler = reconciler
         (self.context, self.proposals, self.metadata, self.watch) = (
             context, proposals, metadata, watch
         )
@@ -102,6 +104,7 @@ final class Restorer {
             now: context.now.wall,
             random: context.random.next())
         let next = step(of: completion) { [self] (_: Void) in
+            reconciler.noteBuilt(builder.folder)
             build(
                 places.dropFirst(), of: restoration, attempt, from: source, until: deadline,
                 after: built + [UInt32(place)], then: completion)

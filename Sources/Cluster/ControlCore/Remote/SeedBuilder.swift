@@ -28,6 +28,11 @@ struct SeedBuilder: Sendable {
     let now: Timestamp
     let random: UInt64
 
+    var folder: ReplicaFolder {
+        ReplicaFolder(
+            topic: seed.log.topic, partition: Int(seed.log.partition), assignment: seed.assignment)
+    }
+
     private var members: [UInt8] {
         Configuration(voters: [
             ReplicaID(identity.server, of: identity.store, assignment: seed.assignment)
@@ -37,8 +42,6 @@ struct SeedBuilder: Sendable {
 
     /// Blocks on the bucket and on the disk.
     func run(_ bucket: any Bucket) throws(Fault) {
-        let folder = ReplicaFolder(
-            topic: seed.log.topic, partition: Int(seed.log.partition), assignment: seed.assignment)
         try directory.build(folder) { path throws(Fault) in
             let log = try onLog { () throws(LogError) in
                 try Log(
@@ -51,7 +54,8 @@ struct SeedBuilder: Sendable {
                 try facts.forEachBatch(at: now) { batch throws(Fault) in
                     if let error = log.append([batch], now: now).failure { throw fault(error) }
                 }
-            } else if let state = source.rows[seed.log]?.state {
+            } else if let row = source.rows[seed.log], var state = row.state {
+                state.start = max(state.start, row.start)
                 try replay(LogArchive(of: seed.log, state, from: UncachedSource(bucket)), into: log)
             } else {
                 try beginTerm(of: log)

@@ -12,10 +12,14 @@ internal import Replication
 ///
 /// A deposed controller may go on deleting, since garbage stays garbage.
 final class Sweeper {
+    private typealias Findings = (sweep: Sweep, logs: [LogID], heirs: [StoreID])
+
     private let context: ControlContext
     private let proposals: Proposals
     private let watch: BucketWatch
     private var isRunning = false
+    /// Whether the last sweep has found heirs, so that the next round looks again.
+    private(set) var isHeldByHeirs = false
     /// The state by which each log was last cleaned, so that an idle one causes no request.
     private var cleaned: [LogID: ArchiveState] = [:]
     private var cleanedClusters: [StoreID] = []
@@ -39,7 +43,15 @@ final class Sweeper {
             decided()
             end(result)
         }
-        let listed = step(of: failed) { [self] (found: (sweep: Sweep, logs: [LogID])) in
+        let listed = step(of: failed) { [self] (found: Findings) throws(Fault) in
+            isHeldByHeirs = !found.heirs.isEmpty
+            guard !isHeldByHeirs else {
+                throw Fault(
+                    .storageFailed,
+                    "nothing is deleted in the bucket while other clusters use its objects: "
+                        + found.heirs.map(\.text).joined(separator: ", ")
+                        + "; run cordwood remote release for each that is gone")
+            }
             // A topic that is created after this state has no folder in the listing.
             proposals.catchUp(
                 then: step(of: failed) { [self] () throws(Fault) in
@@ -56,20 +68,14 @@ final class Sweeper {
     }
 
     private static func prepare(_ sweep: Sweep, in bucket: any Bucket) throws(Fault)
-        -> (sweep: Sweep, logs: [LogID])
+        -> Findings
     {
         var sweep = sweep
-        let heirs = try onBucket { () throws(BucketError) in try sweep.expirePoints(in: bucket) }
-        guard heirs.isEmpty else {
-            throw Fault(
-                .storageFailed,
-                "nothing is deleted in the bucket while other clusters use its objects: "
-                    + heirs.map(\.text).joined(separator: ", ")
-                    + "; run cordwood remote release for each that is gone")
-        }
         return try onBucket { () throws(BucketError) in
+            let heirs = try sweep.expirePoints(in: bucket)
+            guard heirs.isEmpty else { return (sweep, [], heirs) }
             try sweep.readPoints(in: bucket)
-            return (sweep, try sweep.logs(in: bucket))
+            return (sweep, try sweep.logs(in: bucket), [])
         }
     }
 

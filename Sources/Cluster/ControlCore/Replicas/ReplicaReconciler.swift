@@ -34,7 +34,7 @@ final class ReplicaReconciler {
     private let context: ControlContext
     private var entries: [TopicID: Entry] = [:]
     private var defaults: TopicDefaults?
-    /// Folders from before the start that are not open: the state may be older than they are.
+    /// Folders from before the start or from a restore that are not open: the state may be older than they are.
     private var strays: [ReplicaFolder] = []
     private var holdsGroupLog: Bool
 
@@ -76,6 +76,12 @@ final class ReplicaReconciler {
         // Deleted ones first: a new topic may have the name of one.
         delete((concernsAll ? Set(entries.keys) : named).subtracting(topics.map(\.id)).sorted())
         reconcile(topics, areNew: true)
+    }
+
+    /// Takes a folder that a restore has built, and that a later attempt may have made useless.
+    func noteBuilt(_ folder: ReplicaFolder) {
+        if !strays.contains(folder) { strays.append(folder) }
+        removeStrays()
     }
 
     func releaseGroupLog() {

@@ -57,9 +57,8 @@ final class ArchiveGoals {
             return nil
         }
         guard goal.target != nil, self.round(awaiting: replica) == nil else { return nil }
-        if var state = row.state {
-            state.start = max(state.start, min(log.logStartOffset, state.tailEnd.offset))
-            row.state = state
+        if let state = row.state {
+            row.start = min(log.logStartOffset, row.end)
             row.lastTerm = log.termHistory.term(at: state.tailEnd.index.previous) ?? .zero
         }
         if replica.isUploaded { row.time = node.now.wall }

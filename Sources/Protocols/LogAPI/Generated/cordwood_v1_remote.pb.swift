@@ -34,7 +34,7 @@ public nonisolated struct Cordwood_V1_RestorePoint: Sendable {
   /// When the point was begun.
   public var timeMs: Int64 = 0
 
-  /// The time up to which it has the records of all uploaded partitions.
+  /// The time up to which it has the records of all uploaded partitions; 0 if it lacks one.
   public var oldestTimeMs: Int64 = 0
 
   /// The milliseconds since `time_ms`, by the clock of the responding server.

@@ -119,7 +119,7 @@ extension Broker {
         let count = report.failures.count + report.lostObjects.count + (state.isDisputed ? 1 : 0)
         page.add(.remoteProblems, Double(count))
         guard let remote = replicas.disk.remote else { return }
-        let window = state.points.last?.lossWindow(at: wallTime) ?? report.uptime
+        let window = state.completePoint?.lossWindow(at: wallTime) ?? report.uptime
         page.add(.remoteLossWindow, Double(window) / 1000)
         page.add(.remotePointInterval, Double(report.pointInterval) / 1000)
         page.add(.remoteBacklog, Double(report.backlog))

@@ -72,7 +72,7 @@ final class ArchiveLedger {
         }
         // A follower's state may be one that a snapshot has clipped.
         guard replica.isReady, log.isArchiveSettled, let state = log.archive, isAlive(id),
-            state.manifest != logs[id]?.state.manifest
+            state != logs[id]?.state
         else { return }
         if let known = logs[id]?.state.manifest.serial, state.manifest.serial < known {
             guard replica.raft.term > known.term, !mayHaveLost else { return }

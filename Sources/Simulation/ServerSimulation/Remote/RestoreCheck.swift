@@ -71,7 +71,7 @@ struct RestoreCheck {
         if replica.log.highWatermark < row.end || replica.raft.term <= row.term {
             timeline.fail("\(name) has an earlier end or term than its point")
         }
-        if start < row.state?.start ?? .zero { timeline.fail("\(name) has deleted records again") }
+        if start < row.start { timeline.fail("\(name) has deleted records again") }
         if !deletesRecords(replica), start > source.archives?.starts[row.log] ?? .zero {
             timeline.fail("\(name) begins at offset \(start), which its source has retained")
         }

@@ -102,6 +102,15 @@ extension Log {
             tailEnd: tailEnd, isWhole: isWhole)
     }
 
+    /// The time from which the age of a segment's object is measured for good.
+    ///
+    /// Records that seem to be from the future may only show that this clock is behind. Stores refuse
+    /// a clock that is wrong by more than a day.
+    private func lastingTime(of number: Int, _ now: Timestamp) -> Timestamp {
+        let (stated, arrived) = (closed[number].maxTimestamp, newestTime(of: number, now))
+        return stated.milliseconds(since: now) <= 86_400_000 ? max(stated, arrived) : arrived
+    }
+
     /// The parts of the segments that have some entries.
     private func slices(_ entries: Range<LogPosition>, isTail: Bool, now: Timestamp) -> [StoreSlice]
     {
@@ -113,7 +122,7 @@ extension Log {
             guard first < end, isTail || end.offset > logStartOffset else { return nil }
             return StoreSlice(
                 segment: segment, first: first, end: end,
-                newestTime: isClosed ? newestTime(of: number, now) : now,
+                newestTime: isClosed ? lastingTime(of: number, now) : now,
                 aborted: isTail ? AbortedRanges() : transactions.aborted)
         }
     }
