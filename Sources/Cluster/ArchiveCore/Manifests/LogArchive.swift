@@ -36,22 +36,6 @@ package struct LogArchive: Sendable {
         return page.rows.clipped(from: state.start, to: row.end)
     }
 
-    /// The first segment object with records from an offset on that satisfies a condition.
-    ///
-    /// - Parameter matches: Holds for a page if it holds for one of its rows.
-    func firstRow(
-        from offset: Offset, where matches: (Manifest.Row) -> Bool = { _ in true }
-    ) throws(BucketError) -> Manifest.Row? {
-        func isWanted(_ row: Manifest.Row) -> Bool {
-            row.end.offset > max(offset, row.first.offset) && matches(row)
-        }
-        let all = try manifest().rows
-        for row in all[all.partitionPoint { $0.end.offset <= offset }...] where isWanted(row) {
-            if let found = try rows(of: row).first(where: isWanted) { return found }
-        }
-        return nil
-    }
-
     /// Opens a segment or tail object.
     package func open(_ row: Manifest.Row, as kind: ObjectKeys.Kind) throws(BucketError)
         -> ObjectFile

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Buckets
+internal import Bytes
 package import ClusterCore
 package import CommitLog
 package import Records
@@ -116,9 +117,7 @@ package struct WholeLog: Sendable {
             else { return best }
             let row = open.remove(at: place)
             guard !row.isPage else {
-                let rows = try inArchive { archive throws(BucketError) in try archive.rows(of: row)
-                }
-                open.insert(contentsOf: rows, at: place)
+                open.insert(contentsOf: try rows(of: row), at: place)
                 continue
             }
             let found = try inspect(row) { part, _ throws(LogError) in
@@ -157,8 +156,7 @@ package struct WholeLog: Sendable {
 
     /// The object with an archived offset.
     private func row(of offset: Offset) throws(LogError) -> Manifest.Row {
-        let row = try inArchive { archive throws(BucketError) in try archive.firstRow(from: offset)
-        }
+        let row = try firstListedRow(from: offset) { _ in true }
         if let row, row.first.offset <= offset { return row }
         throw Self.error(
             BucketError(.missingObject, "the manifest lists no object with offset \(offset)"),
@@ -169,10 +167,31 @@ package struct WholeLog: Sendable {
         throws(LogError) -> Manifest.Row?
     {
         guard offset < end else { return nil }
-        let row = try inArchive { archive throws(BucketError) in
-            try archive.firstRow(from: offset, where: matches)
-        }
+        let row = try firstListedRow(from: offset, where: matches)
         return row.flatMap { $0.first.offset < end ? $0 : nil }
+    }
+
+    /// The first segment object with records from an offset on that satisfies a condition.
+    ///
+    /// - Parameter matches: Holds for a page if it holds for one of its rows.
+    private func firstListedRow(from offset: Offset, where matches: (Manifest.Row) -> Bool)
+        throws(LogError) -> Manifest.Row?
+    {
+        func isWanted(_ row: Manifest.Row) -> Bool {
+            row.end.offset > max(offset, row.first.offset) && matches(row)
+        }
+        let all = try inArchive { archive throws(BucketError) in try archive.manifest().rows }
+        for row in all[all.partitionPoint { $0.end.offset <= offset }...] where isWanted(row) {
+            if let found = try rows(of: row).first(where: isWanted) { return found }
+        }
+        return nil
+    }
+
+    /// The rows of a page, or else the row itself; the damage of a page has only its own offsets.
+    private func rows(of row: Manifest.Row) throws(LogError) -> [Manifest.Row] {
+        try inArchive(max(row.first.offset, logStartOffset)..<row.end.offset) {
+            archive throws(BucketError) in try archive.rows(of: row)
+        }
     }
 
     /// Runs a call on a log that has only the retained records of one object.
