@@ -26,7 +26,6 @@ struct TopicSettingsTests {
             ("min.cleanable.dirty.ratio", "nan", "0 to 1"),
             ("compression.type", "brotli", "producer, uncompressed, gzip, snappy, lz4, zstd"),
             ("message.timestamp.type", "Now", "CreateTime, LogAppendTime"),
-            ("remote.storage.enable", "true", "local disk"),
             ("message.timestamp.difference.max.ms", "1", "replace it"),
             ("message.timestamp.before.max.ms", "-1", "0s or more"),
             ("min.insync.replicas", "5", "1 to 4"),

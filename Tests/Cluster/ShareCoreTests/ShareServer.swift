@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ArchiveCore
 import CommitLog
 import ControlCore
 import Disk
@@ -216,11 +217,15 @@ final class ShareServer: ShareHost {
         }
     }
 
+    private var whole: WholeLog {
+        WholeLog(log.snapshot, of: LogID(topic: TopicID(high: 0, low: 1), partition: 0), from: nil)
+    }
+
     func find(
         in partition: GroupPartition,
-        _ query: @escaping @Sendable (LogSnapshot, Int) throws(LogError) -> Offset,
+        _ query: @escaping @Sendable (WholeLog, Int) throws(LogError) -> Offset,
         then completion: @escaping Completion<Offset>
-    ) { later(completion) { try query(self.log.snapshot, 1 << 20) } }
+    ) { later(completion) { try query(self.whole, 1 << 20) } }
 
     func call(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>
@@ -234,8 +239,7 @@ final class ShareServer: ShareHost {
             if let letterFault { throw letterFault }
             let batch = try due.batch(
                 for: GroupTopic(id: 8, name: due.target, partitionCount: 1), sizeMax: letterSizeMax,
-                from: log.snapshot,
-                inflatedSizeMax: 1 << 20, at: time.wallTime)
+                from: whole, inflatedSizeMax: 1 << 20, at: time.wallTime)
             #expect(batch.call.batch.count <= letterSizeMax)
             letters += try batch.call.batch.withUnsafeBytes { try RecordBatch.decode($0) }
             return batch.end

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import ArchiveCore
 import ClusterCore
 import HostCore
 import RaftCore
@@ -31,8 +32,9 @@ struct PeerBytesTests {
             AdmitCall.kind, ChangeCall.kind, ReportCall.kind, TransferCall.kind, FollowCall.kind,
             RemainsCall.kind, RestoreCall.kind, CommittedCall.kind, DefaultsCall.kind,
             LeadersCall.kind, StopPhaseCall.kind, StopPermitCall.kind, FilesCall.kind,
+            ArchiveCall.kind,
         ]
-        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24])
+        #expect(kinds.map(\.rawValue) == [1, 2, 3, 4, 5, 9, 10, 16, 17, 19, 22, 23, 24, 28])
     }
 
     @Test func stopPhase() {
@@ -54,6 +56,14 @@ struct PeerBytesTests {
     @Test func files() {
         let logs = [false, true].map { UnopenedLog(group: group, assignment: 2, isAside: $0) }
         check(FilesCall(logs: logs), "\(narrowGroup) 00000002 00 \(narrowGroup) 00000002 01")
+    }
+
+    @Test func archive() {
+        let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
+        check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
+        check(
+            ArchiveCall.Response(rows: [PointRow(log: log, state: nil, term: Term(3))]),
+            "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 00")
     }
 
     @Test func admit() {

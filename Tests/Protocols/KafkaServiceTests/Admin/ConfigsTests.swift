@@ -55,7 +55,7 @@ struct DescribeConfigsTests {
         let unset = try config("segment.bytes")
         #expect(unset.configSource == 5)
         let fact = try config("cleanup.policy")
-        #expect(try !fact.readOnly && config("remote.storage.enable").readOnly)
+        #expect(try !fact.readOnly && config("unclean.leader.election.enable").readOnly)
         #expect(fact.configSource == 1)
         #expect(try config("compression.type").configSource == 5)
         if version >= 3 {

@@ -116,7 +116,7 @@ struct CreateTopicsTests {
             #expect((row.errorMessage == nil) == (code == .none), "\(topic.name)")
         }
         let tiered = response.topics.first { $0.name == "tiered" }
-        #expect(tiered?.errorMessage?.contains("local disk") == true)
+        #expect(tiered?.errorMessage?.contains("no bucket") == true)
         #expect(fixture.broker.topics.map(\.name) == ["good", "placed", "there"])
         #expect(try fixture.broker.topic("placed").partitionCount == 2)
         await fixture.broker.close()

@@ -66,7 +66,7 @@ struct PeerBytesTests {
         case .shareState, .resumeShare, .deadLetters: break
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
-            .defaults, .leaders, .stopPhase, .stopPermit, .files:
+            .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive:
             break
         }
     }

@@ -14,9 +14,10 @@ import Testing
 
 @Suite("Topic settings in a cluster", .timeLimit(.minutes(10)))
 struct TopicSettingsClusterTests {
-    /// A value for every setting, none of them the default.
+    /// A value for every setting that needs no bucket, none of them the default.
     private static let changed = [
         "cleanup.policy": "compact,delete", "compression.type": "gzip", "durability": "os",
+        "local.retention.bytes": "500000", "local.retention.ms": "60000",
         "max.message.bytes": "4096",
         "message.timestamp.type": "LogAppendTime", "retention.bytes": "1000000",
         "retention.ms": "86400000", "segment.bytes": "2097152", "segment.ms": "3600000",
@@ -63,7 +64,7 @@ struct TopicSettingsClusterTests {
 
     @Test("every setting reaches every replica, also one that was down", arguments: [false, true])
     func everySetting(asDefaults: Bool) async throws {
-        #expect(Self.changed.keys.sorted() == TopicSettings.names)
+        #expect((Self.changed.keys + ["remote.storage.enable"]).sorted() == TopicSettings.names)
         try await withCluster(3) { cluster in
             try await createOrders(in: cluster)
             try await cluster.crash(3)
