@@ -477,6 +477,7 @@ let package = Package(
         tests("Schemas/SchemasTests", exclude: ["Samples"]),
         tests("Schemas/RegistryTests"),
         tests("Cluster/AccessCoreTests", ["TestSupport"]),
+        tests("Cluster/ArchiveCoreTests", ["TestSupport", "SimulatedDisk"], exclude: ["Golden"]),
         tests("Cluster/ClusterCoreTests"),
         tests("Cluster/ControlCoreTests", ["TestSupport", "SimulatedDisk"]),
         tests("Cluster/HostCoreTests", ["SimulatedDisk"]),

@@ -114,6 +114,31 @@ struct MessageBytesTests {
         #expect(try NodeMessage(decoding: bytes) == Self.envelope)
     }
 
+    @Test("of a snapshot with states are the same as ever, and the states must fit it")
+    func states() throws {
+        var manifest = ObjectReference(
+            serial: .init(term: Term(8), sequence: 2), cluster: 5, random: 6)
+        manifest.describe([1])
+        func state(_ index: UInt64, _ offset: Int64) -> [UInt8] {
+            let end = LogPosition(index: LogIndex(index), offset: Offset(offset))
+            return ArchiveState(manifest: manifest, start: .zero, end: end, tailEnd: end).payload
+        }
+        func recode(_ bytes: [UInt8]) -> [UInt8]? {
+            try? PeerMessage(decoding: EntryBytes(copying: bytes)).encoded
+        }
+        var message = Self.all[7]
+        let (plain, valid) = (message.encoded, state(78, 4711))
+        message.states = [valid]
+        let golden = try GoldenFiles("../Golden").text("states", orRewrite: message.encoded)
+        #expect(GoldenPayload(golden).mismatches(of: message.encoded, recode: recode) == [])
+        #expect(plain[1] == 8 && message.encoded[1] == 15)
+        #expect(recode(message.encoded.prefix(plain.count) + [0]) == nil)
+        for states in [[state(79, 4711)], [state(78, 4712)], [valid, valid], [valid + [0]], [[]]] {
+            message.states = states
+            #expect(recode(message.encoded) == nil)
+        }
+    }
+
     @Test("of a heartbeat are few")
     func heartbeatSize() {
         let id = ReplicaID(node: 1, life: 1)

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArchiveCore
+import Buckets
+import ClusterCore
+import CommitLog
+import Records
+import SimulatedDisk
+import Testing
+
+@Suite("A sweep")
+struct SweepTests {
+    private let id = ArchiveHarness.id
+    private let cluster = ArchiveHarness.cluster
+    private let harness: ArchiveHarness
+    private let bucket: SimulatedBucket
+    private let folder: ClusterFolder
+    private var state = ClusterState()
+    /// The archive in each of four points, of which the last two are kept.
+    private var archives: [ArchiveState] = []
+
+    init() throws {
+        harness = try ArchiveHarness.evicted()
+        bucket = harness.bucket
+        folder = ClusterFolder(of: cluster, in: bucket)
+        state.apply(.server(.found(store: cluster, name: "a")))
+        for number in 1...4 as ClosedRange<UInt64> {
+            try harness.fill(15)
+            try harness.delete(before: Offset(Int64(number) * 20))
+            // A deposed leader leaves such objects.
+            _ = try harness.put(withTail: true, seed: 1000 + number)
+            try harness.commit(harness.put(withTail: true))
+            archives.append(try #require(harness.log.archive))
+            try keep(archives[archives.count - 1], as: number)
+        }
+    }
+
+    private mutating func keep(_ archive: ArchiveState, as number: UInt64) throws {
+        var point = RestorePoint(
+            of: cluster, name: PointName(number: number, random: 9), time: ArchiveHarness.now)
+        point.partitions = [PointRow(log: id, state: archive, term: Term(1))]
+        try point.write(to: bucket)
+        state.apply(ClusterEvent(.announce(number: number)))
+        state.apply(ClusterEvent(.keep(point.summary, countMax: 2)))
+    }
+
+    /// Sweeps, and returns the heirs that have stopped it.
+    @discardableResult
+    private func sweep() throws -> [StoreID] {
+        var sweep = Sweep(of: cluster, state.remote)
+        let heirs = try sweep.expirePoints(in: bucket)
+        guard heirs.isEmpty else { return heirs }
+        try sweep.readPoints(in: bucket)
+        for log in try sweep.logs(in: bucket) { _ = try sweep.clean(log, in: bucket) }
+        return []
+    }
+
+    private func keys(of archive: ArchiveState) throws -> Set<String> {
+        var keys: Set<String> = []
+        try LogArchive(of: id, archive, from: UncachedSource(bucket)).forEachObject {
+            keys.insert(ObjectKeys.key(of: $0, $1, in: id))
+        }
+        return keys
+    }
+
+    @Test("keeps exactly the objects of the lowest manifest, later ones, and foreign keys")
+    func kept() throws {
+        let logs = folder.keys.folder(of: id)
+        let foreign = [logs + "notes.txt", logs + "1-1-1.segment", folder.keys.points + "0-0"]
+        for key in foreign { bucket[key] = [1] }
+        let later = bucket.keys.filter {
+            folder.keys.object(at: $0, in: id).map { $0.serial > archives[2].manifest.serial }
+                == true
+        }
+        let points = state.remote.points.map { folder.keys.point($0.name) }
+        let expected = try keys(of: archives[2]).union(later + foreign + points)
+        try sweep()
+        #expect(Set(bucket.keys) == expected)
+        #expect(try folder.points().map(\.number) == [3, 4])
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test("keeps the objects of a highest manifest that descends from an older one")
+    mutating func recovered() throws {
+        var survivor = archives[0]
+        let bytes = bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)]
+        survivor.manifest.serial.term = Term(1000)
+        survivor.manifest.random += 1
+        bucket[ObjectKeys.key(of: survivor.manifest, .manifest, in: id)] = bytes
+        try keep(survivor, as: 5)
+        let needed = try keys(of: survivor).union(keys(of: archives[3]))
+        try sweep()
+        #expect(needed.isSubset(of: bucket.keys))
+    }
+
+    @Test("deletes no object of a log after a failed read") func failedRead() throws {
+        let needed = try keys(of: archives[2]).union(keys(of: archives[3]))
+        let read = needed.filter { $0.hasSuffix(".page") || $0.hasSuffix(".manifest") }
+        #expect(read.count > 2)
+        for key in read.sorted() + state.remote.points.map({ folder.keys.point($0.name) }) {
+            let bytes = exchange(&bucket[key], with: nil)
+            #expect(throws: BucketError.self) { try sweep() }
+            #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
+            bucket[key] = bytes
+        }
+    }
+
+    @Test("stops at an heir, and at the mark of a copy", arguments: [7, 8] as [UInt128])
+    func heirs(heir: UInt128) throws {
+        try folder.add(heir: StoreID(rawValue: heir))
+        #expect(try sweep() == [StoreID(rawValue: heir)])
+        #expect(bucket.takeDeleted().isEmpty)
+        try folder.remove(heir: StoreID(rawValue: heir))
+        #expect(try sweep().isEmpty && bucket.takeDeleted().count > 1)
+    }
+}
