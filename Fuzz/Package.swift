@@ -49,13 +49,17 @@ let package = Package(
         module("Base/Records", ["Bytes", "Positions"]),
         module("Base/Compression", ["CCodecs", "CZlib"]),
         module("Storage/CommitLog", ["Records", "Compression", "Disk", "Sharing", "Bytes"]),
-        module("Storage/SimulatedDisk", ["Disk", "Bytes"]),
+        module("Storage/Buckets", []),
+        module("Storage/SimulatedDisk", ["Buckets", "Disk", "Bytes"]),
         module("Consensus/RaftCore", ["Bytes", "Positions", deque]),
         module(
             "Consensus/Replication",
             ["Bytes", "CommitLog", "Disk", "Positions", "RaftCore", "Records", "Sharing", deque]),
         module("Cluster/AccessCore", ["Faults", "Bytes"]),
         module("Cluster/ClusterCore", ["AccessCore", "Faults", "Bytes"]),
+        module(
+            "Cluster/ArchiveCore",
+            ["Buckets", "ClusterCore", "CommitLog", "Disk", "Records", "Sharing", "Bytes"]),
         module("Cluster/Participation", ["Records", "Bytes"]),
         module("Cluster/GroupCore", ["Participation", "Records", "Bytes"]),
         module("Protocols/KafkaProtocol", ["Bytes"]),
@@ -68,7 +72,12 @@ let package = Package(
         fuzzer("KafkaMessages", ["KafkaProtocol"]),
         fuzzer("RecordBatches", ["CommitLog", "Records", "Bytes"]),
         fuzzer("Codecs", ["Compression"]),
-        fuzzer("StoredForms", ["CommitLog", "ClusterCore", "GroupCore", "Bytes"]),
+        fuzzer(
+            "StoredForms",
+            [
+                "ArchiveCore", "CommitLog", "ClusterCore", "GroupCore", "SimulatedDisk", "Records",
+                "Bytes",
+            ]),
         fuzzer("StoredNumbers", ["CommitLog", "SimulatedDisk", "Disk", "Records", "Bytes"]),
         fuzzer("SerfMessages", ["SerfWire"]),
         fuzzer("PeerFrames", ["Replication", "CommitLog", "Faults", "Bytes"]),

@@ -60,6 +60,12 @@ def stored_forms():
         stored = hex_bytes(path)
         yield bytes([0, 0]) + stored[96:]
         yield bytes([1, 0]) + stored[:96]
+    objects = TESTS / "Cluster" / "ArchiveCoreTests" / "Golden"
+    yield bytes([7, 0]) + hex_bytes(objects / "manifest.hex")
+    yield bytes([7, 0]) + hex_bytes(objects / "footer.hex")
+    states = TESTS / "Storage" / "CommitLogTests" / "Golden" / "Files" / "states"
+    yield bytes([8, 0]) + hex_bytes(states / "payload.hex")
+    yield bytes([9, 0]) + hex_bytes(objects / "point.hex")[60:-4]
     topic = bytes(range(16))
     settings = (1).to_bytes(2) + text(b"retention.age") + text(b"1 h")
     yield bytes([2, 0, 1, 1]) + topic + text(b"orders") + (3).to_bytes(4) + settings
