@@ -11,7 +11,29 @@ package struct ObjectPart: Sendable, Hashable {
 
     /// Reads and checks the bytes; blocks.
     package func read(from bucket: any Bucket) throws(BucketError) -> [UInt8] {
-        let bytes = try bucket.get(key, range: range)
+        try checked(bucket.get(key, range: range))
+    }
+
+    /// Reads consecutive parts of an object with one request, and checks each; blocks.
+    package static func read(_ parts: [ObjectPart], from bucket: any Bucket) -> [Result<
+        [UInt8], BucketError
+    >] {
+        guard let first = parts.first, let last = parts.last else { return [] }
+        let start = first.range.lowerBound
+        let all = Result { () throws(BucketError) in
+            try bucket.get(first.key, range: start..<last.range.upperBound)
+        }
+        return parts.map { part in
+            Result { () throws(BucketError) in
+                try part.checked(
+                    Array(
+                        all.get().dropFirst(part.range.lowerBound - start).prefix(part.range.count))
+                )
+            }
+        }
+    }
+
+    private func checked(_ bytes: [UInt8]) throws(BucketError) -> [UInt8] {
         guard bytes.count == range.count else { throw .damaged(key, "it is too short") }
         guard CRC32C.checksum(bytes) == checksum else {
             throw .damaged(key, "wrong checksum from byte \(range.lowerBound) on")

@@ -13,7 +13,7 @@ package protocol ObjectSource: Sendable {
     /// The number of blocks that a sequential reader of an object may have loaded ahead.
     func aheadCount(in key: String) -> Int
 
-    /// Begins to load blocks, as far as there is room.
+    /// Begins to load consecutive blocks of an object, as far as there is room.
     func prefetch(blocks: [ObjectPart])
 
     /// Returns a description if it is at hand, and otherwise begins to load it.

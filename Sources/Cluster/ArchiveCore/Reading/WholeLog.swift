@@ -64,19 +64,20 @@ package struct WholeLog: Sendable {
     private func prefetch(after offset: Offset, in row: Manifest.Row, _ file: ObjectFile) {
         guard let source else { return }
         let (first, count) = (
-            file.footer.block(of: offset.rawValue) + 1, source.aheadCount(in: file.path)
+            file.footer.block(of: offset.rawValue), source.aheadCount(in: file.path)
         )
-        let blocks = file.blocks(first..<(first + count))
-        source.prefetch(blocks: blocks)
+        // The end advances in steps, so that each request is for several blocks.
+        let step = max(1, count / 4)
+        source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
+        let rest = (first + count - file.footer.blockChecksums.count) / step * step
         // A failure here shows when the reader gets there.
-        guard blocks.count < count,
-            let next = try? firstRow(from: row.end.offset, where: { _ in true }),
+        guard rest > 0, let next = try? firstRow(from: row.end.offset, where: { _ in true }),
             case let part = next.description(as: .segment, in: log),
             let footer: SliceFooter = source.prefetch(description: part),
             let file = try? ObjectFile(
                 part.key, length: Int(next.size), footer: footer, from: source)
         else { return }
-        source.prefetch(blocks: file.blocks(0..<(count - blocks.count)))
+        source.prefetch(blocks: file.blocks(0..<rest))
     }
 
     // MARK: Lookups

@@ -69,6 +69,8 @@ final class ObjectCache: ObjectSource {
 
     /// The most blocks that are loaded ahead of one reader, and that wait for a thread.
     private static let aheadMax = 32
+    /// The most blocks of one request.
+    private static let requestMax = 8
     /// Milliseconds for which a sequential reader keeps its share of the cache.
     private static let streamTime: Int64 = 2000
     /// The bytes of an entry besides its value.
@@ -129,7 +131,14 @@ final class ObjectCache: ObjectSource {
     }
 
     private func run(_ load: Load, of part: ObjectPart, decode: Decoder) {
-        let outcome = Result { () throws(BucketError) in try decode(part.read(from: bucket)) }
+        end(
+            load, of: part,
+            with: Result { () throws(BucketError) in try decode(part.read(from: bucket)) })
+    }
+
+    private func end(
+        _ load: Load, of part: ObjectPart, with outcome: Result<any Sendable, BucketError>
+    ) {
         load.end(outcome)
         state.withLock { state in
             guard case .failure = outcome else { return state.use(part) }
@@ -152,33 +161,54 @@ final class ObjectCache: ObjectSource {
     }
 
     func prefetch(blocks: [ObjectPart]) {
-        for part in blocks { _ = begin(part, size: part.range.count) { $0 } }
+        let claimed = state.withLock { state in
+            blocks.map { claimAhead($0, size: $0.range.count, in: &state) }
+        }
+        for run in claimed.split(whereSeparator: { $0 == nil }) {
+            for start in stride(from: run.startIndex, to: run.endIndex, by: Self.requestMax) {
+                let places = start..<min(start + Self.requestMax, run.endIndex)
+                inBackground(count: places.count) { [self] in
+                    let results = ObjectPart.read(Array(blocks[places]), from: bucket)
+                    for (place, result) in zip(places, results) {
+                        if let load = claimed[place] {
+                            end(load, of: blocks[place], with: result.map { $0 })
+                        }
+                    }
+                }
+            }
+        }
     }
 
     func prefetch<Value: ObjectDescription>(description part: ObjectPart) -> Value? {
-        let load = begin(part, size: 3 * part.range.count) { bytes throws(BucketError) in
-            try part.decode(bytes) as Value
+        let (known, claimed) = state.withLock { state in
+            (state.entries[part], claimAhead(part, size: 3 * part.range.count, in: &state))
         }
-        // Only a load that has succeeded is returned.
-        return (try? load?.wait()) as? Value
+        if let claimed {
+            inBackground(count: 1) { [self] in
+                run(claimed, of: part) { bytes throws(BucketError) in
+                    try part.decode(bytes) as Value
+                }
+            }
+        }
+        // Only a load that has succeeded has a use.
+        return known?.use == nil ? nil : (try? known?.load.wait()) as? Value
     }
 
-    /// Has a part loaded by another thread; returns its load if that is over.
-    private func begin(_ part: ObjectPart, size: Int, decode: @escaping Decoder) -> Load? {
-        let (ended, begun) = state.withLock { state -> (Load?, Load?) in
-            if let entry = state.entries[part] { return (entry.use == nil ? nil : entry.load, nil) }
-            guard state.prefetchCount < min(Self.aheadMax, (capacity / 2) >> 20) else {
-                return (nil, nil)
-            }
-            state.prefetchCount += 1
-            return (nil, claim(part, size: size, in: &state).0)
-        }
-        guard let begun else { return ended }
+    /// The load of a part that the caller has to run; `nil` if there is one, or too many are ahead.
+    private func claimAhead(_ part: ObjectPart, size: Int, in state: inout State) -> Load? {
+        guard state.entries[part] == nil,
+            state.prefetchCount < min(Self.aheadMax, (capacity / 2) >> 20)
+        else { return nil }
+        state.prefetchCount += 1
+        return claim(part, size: size, in: &state).0
+    }
+
+    /// Has another thread run some claimed loads.
+    private func inBackground(count: Int, _ load: @escaping @Sendable () -> Void) {
         let job: @Sendable () -> Void = { [self] in
-            run(begun, of: part, decode: decode)
-            state.withLock { $0.prefetchCount -= 1 }
+            load()
+            state.withLock { $0.prefetchCount -= count }
         }
         if !loaders.submit(job) { job() }
-        return nil
     }
 }

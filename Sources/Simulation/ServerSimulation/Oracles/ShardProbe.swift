@@ -49,7 +49,7 @@ struct ShardProbe {
         if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
         callers.start = replica.log.logStartOffset
         world.records.noteStart(of: replica)
-        world.archives?.check(replica)
+        if !machine.isDamaged || replica.isReady { world.archives?.check(replica) }
         let isOfTopic = replica.group.topic != GroupsTopic.id
         if world.plan.compaction != nil || world.store != nil, callers.spec.topicSettings != nil,
             isOfTopic

@@ -83,6 +83,11 @@ struct RestoreCheck {
                 timeline.fail("offset \(offset) of \(name) has changed")
             }
         }
+        // The history of a deleted topic ends at an open transaction, before the records that supersede others.
+        guard
+            source.history.state.topic(id: row.log.topic) != nil
+                || replica.log.settings.compaction == nil
+        else { return }
         for (record, time) in history where record.offset >= start && records[record.offset] == nil
         {
             let isPromised = time < promise(of: row) ?? .min
