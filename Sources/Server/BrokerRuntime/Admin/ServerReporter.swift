@@ -160,6 +160,7 @@ final class ServerReporter: Sendable {
             pointInterval: disk.remote == nil ? 0 : settings.points.interval,
             uptime: view.now() - started)
         (report.backlog, report.failures) = (replicas.uploadBacklog, replicas.archiveFailures)
+        if let failure = disk.remote?.readFailure { report.failures.append(failure) }
         let lost = queries.catalog.all.flatMap(\.partitions).compactMap { partition in
             partition.remoteDamage.map { damage in
                 ServerReport.Failure(

@@ -68,6 +68,7 @@ extension Partition {
         do throws(LogError) {
             let found = try WholeLog(snapshot, of: LogID(group), from: disk.remote?.cache)
                 .read(from: offset, bytesMax: bytesMax)
+            disk.remote?.noteRead(failure: nil)
             published.withLock { published in
                 guard published.remoteDamage?.offsets.contains(offset.rawValue) == true else {
                     return

@@ -38,6 +38,9 @@ extension Partition {
 
     /// The fault for a failed read; one to retry while other replicas may repair the damage.
     func readFault(for error: LogError) -> Fault {
+        if case .unusable(WholeLog.path, let reason) = error {
+            disk.remote?.noteRead(failure: "evicted records \(reason)")
+        }
         guard let path = error.path else { return Fault(error, of: name) }
         if case .damaged(let damage) = error, path == WholeLog.path {
             let isNew = published.withLock { published in

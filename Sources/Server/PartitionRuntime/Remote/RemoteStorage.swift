@@ -3,6 +3,7 @@
 internal import ArchiveCore
 package import Buckets
 internal import HostCore
+internal import Synchronization
 package import Threading
 
 /// A server's bucket, with the threads and the memory that use it.
@@ -34,6 +35,8 @@ package final class RemoteStorage: Sendable {
 
     /// The threads that read records, and as many that load blocks ahead of them.
     private static let readerCount = 16
+    /// Milliseconds for which a failed read is reported; its retry ends sooner.
+    private static let failureTime: Int64 = 30_000
 
     package let access: Access
     /// The threads for the tasks of the control plane: a round, a sweep, a restore and a request.
@@ -42,9 +45,11 @@ package final class RemoteStorage: Sendable {
     let readers = JobPool(threadCount: readerCount)
     let cache: ObjectCache
     let fetches: RemoteFetches
+    private let clock: BrokerClock
+    private let lastFailure = Mutex<(text: String, time: Int64)?>(nil)
 
     init(_ access: Access, clock: BrokerClock) {
-        self.access = access
+        (self.access, self.clock) = (access, clock)
         let fetches = RemoteFetches(capacity: access.cacheBytes / 4, on: readers, clock: clock)
         self.fetches = fetches
         cache = ObjectCache(
@@ -55,6 +60,19 @@ package final class RemoteStorage: Sendable {
 
     /// The bytes of `remote.cache` that are in use.
     package var usedBytes: Int { cache.usedBytes + fetches.usedBytes }
+
+    /// The reason why the last read has failed, if that was recently.
+    package var readFailure: String? {
+        let now = clock.monotonic()
+        guard let last = lastFailure.withLock({ $0 }) else { return nil }
+        return now - last.time < Self.failureTime ? last.text : nil
+    }
+
+    /// Notes the outcome of a read; `nil` for a success.
+    func noteRead(failure: String?) {
+        let now = clock.monotonic()
+        lastFailure.withLock { $0 = failure.map { ($0, now) } }
+    }
 
     /// Ends the threads, after the access is closed.
     func join() {
