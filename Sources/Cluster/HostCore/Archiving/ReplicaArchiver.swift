@@ -64,6 +64,9 @@ package final class ReplicaArchiver {
         (self.bucket, random) = (bucket, SplitMix64(seed: seed))
     }
 
+    /// Whether the bucket has the cluster's identity, and no copy of the cluster uses it.
+    package var ownsBucket: Bool { permit.cluster != nil }
+
     /// The reasons why records are not being uploaded.
     package var troubles: [String] {
         let own = failures.filter { node.replica(of: $0.key)?.isReady == true }

@@ -43,6 +43,11 @@ extension Partition {
         }
         guard let path = error.path else { return Fault(error, of: name) }
         if case .damaged(let damage) = error, path == WholeLog.path {
+            // The remedy for a lost object deletes records, which another bucket may still have.
+            guard disk.remote?.isOwn.load(ordering: .relaxed) == true else {
+                let reason = "is not confirmed as this cluster's: \(damage.reason)"
+                return Fault(LogError.unusable(path: path, reason: reason), of: name)
+            }
             let isNew = published.withLock { published in
                 defer { published.remoteDamage = damage }
                 return published.remoteDamage != damage

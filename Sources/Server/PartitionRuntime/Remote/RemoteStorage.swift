@@ -45,6 +45,8 @@ package final class RemoteStorage: Sendable {
     let readers = JobPool(threadCount: readerCount)
     let cache: ObjectCache
     let fetches: RemoteFetches
+    /// Whether the bucket is known to be the cluster's; only then a missing object is lost.
+    let isOwn = Atomic(false)
     private let clock: BrokerClock
     private let lastFailure = Mutex<(text: String, time: Int64)?>(nil)
 

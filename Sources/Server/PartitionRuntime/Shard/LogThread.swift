@@ -10,6 +10,7 @@ internal import Participation
 internal import Records
 internal import Repeats
 internal import Replication
+internal import Synchronization
 internal import Threading
 
 /// The thread that owns the replicas of a ``LogShard``: it does the I/O that their
@@ -221,6 +222,7 @@ struct LogThread {
         if chores != nil {
             disk.checkSpace()
             disk.remote?.fetches.advance()
+            disk.remote?.isOwn.store(host.archiver.ownsBucket, ordering: .relaxed)
         }
         host.archiver.isShortOfSpace = disk.state != .ok
         wal.look()
