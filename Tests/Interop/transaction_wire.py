@@ -175,9 +175,10 @@ def part(name):
     return crc32c(name.encode()) % 8
 
 
-def lead(cluster, topic, number, leader):
-    """Makes a server the leader of a partition that all servers have."""
-    order = ",".join(map(str, sorted(cluster.servers, key=lambda server: server != leader)))
+def lead(cluster, topic, number, leader, replicas=None):
+    """Makes a server the leader of a partition, by default of one that all servers have."""
+    servers = sorted(cluster.servers, key=lambda server: server != leader)[:replicas]
+    order = ",".join(map(str, servers))
     cluster.servers[leader].command("cluster", "move", topic, number, "--to", order, "--wait")
     client = cluster.admin()
 
