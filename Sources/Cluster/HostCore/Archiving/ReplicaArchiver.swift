@@ -50,6 +50,8 @@ package final class ReplicaArchiver {
     private var failures: [GroupID: Failure] = [:]
     /// The groups that had an upload due at the last look, the most urgent one last.
     private var due: [GroupID] = []
+    /// The groups whose last state is being committed, after which more may be due.
+    private var committing: [GroupID] = []
     private var steps: [UploadStep] = []
     private var events: [(GroupID, ArchiveEvent)] = []
 
@@ -125,6 +127,11 @@ package final class ReplicaArchiver {
     package func nextSteps() -> [UploadStep] {
         let confirmed = goals.takeConfirmed()
         if !confirmed.isEmpty { due.insert(contentsOf: confirmed, at: 0) }
+        committing.removeAll { group in
+            guard node.replica(of: group)?.log.isArchiveSettled ?? true else { return false }
+            due.insert(group, at: 0)
+            return true
+        }
         while running.count < Self.uploadsMax, let group = due.popLast() { begin(group) }
         guard !steps.isEmpty else { return [] }
         defer { steps = [] }
@@ -171,6 +178,7 @@ package final class ReplicaArchiver {
             }
             if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
             events.append((group, .uploaded))
+            if !committing.contains(group) { committing.append(group) }
         }
     }
 

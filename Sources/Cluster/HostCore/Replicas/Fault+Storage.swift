@@ -74,7 +74,11 @@ extension Fault {
                 hint:
                     "Put the object back, or delete the records before offset \(damage.offsets.upperBound).",
                 validOffsets: damage.offsets)
-        case .unusable(WholeLog.path, _): self.init(.storageFailed, "\(name): \(error)")
+        case .unusable(WholeLog.path, _):
+            // Clients repeat the request after this code, and keep their connection.
+            self.init(
+                .overloaded, "\(name): \(error)",
+                hint: "cordwood remote status shows the failures of the bucket.")
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",

@@ -166,8 +166,8 @@ final class FetchCall {
                 into: source, orTell: session.changes, slot: place)
         } catch {
             // Consumers retry after a storage error, and keep their position.
-            session.rows[place].fail(
-                error.code == .dataLoss ? Fault(.storageFailed, error.message) : error)
+            let isOfBucket = error.code == .dataLoss || error.code == .overloaded
+            session.rows[place].fail(isOfBucket ? Fault(.storageFailed, error.message) : error)
             return nil
         }
     }
