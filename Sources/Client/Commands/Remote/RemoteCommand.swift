@@ -164,10 +164,11 @@ struct RemoteAdoptCommand: Verb {
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
-        let status = try await connection.withClient(in: session) { client in
+        let (cluster, isChanged) = try await connection.withClient(in: session) { client in
             let status = try await RemoteCommand.status(client)
-            let effects = Self.effects(on: status)
-            guard !effects.isEmpty else { return status }
+            let stored = try await client.listRestorePoints(of: status.cluster, limit: 1)
+            let effects = Self.effects(on: status, heirs: stored.flatMap(\.heirs))
+            guard !effects.isEmpty else { return (status.cluster, false) }
             for effect in effects { session.console.say(effect) }
             if !yes {
                 try await Confirmation.ask(
@@ -175,10 +176,9 @@ struct RemoteAdoptCommand: Verb {
                     repeated: "Repeat the command with --yes.", session)
             }
             try await client.adoptBucket()
-            return status
+            return (status.cluster, true)
         }
-        let isChanged = !Self.effects(on: status).isEmpty
-        let row: [Listing.Field] = [.text("cluster", status.cluster), .flag("adopted", isChanged)]
+        let row: [Listing.Field] = [.text("cluster", cluster), .flag("adopted", isChanged)]
         guard output.format == .table else {
             return try await session.output.write(Listing([row]).objects[0].text + "\n")
         }
@@ -188,7 +188,12 @@ struct RemoteAdoptCommand: Verb {
     }
 
     /// The consequences of an adoption; none if it would change nothing.
-    static func effects(on status: Cordwood_V1_RemoteStatus) -> [String] {
+    ///
+    /// - Parameter heirs: Those of the cluster, which is its own heir once a copy has noticed it.
+    static func effects(on status: Cordwood_V1_RemoteStatus, heirs: [String] = []) -> [String] {
+        let copy =
+            "Objects that only a copy of this cluster needs will be deleted. The copy must have "
+            + "stopped."
         let dispute =
             "The restore points of the other cluster with the id \(status.cluster) are deleted, and "
             + "the earlier ones of this cluster are given up. Uploads resume. The other cluster "
@@ -196,7 +201,7 @@ struct RemoteAdoptCommand: Verb {
         let ancestors =
             "The restore points of \(RemoteText.list(status.ancestors)), and the objects there that "
             + "this cluster does not need, will be deleted. Those clusters must never run again."
-        return (status.disputed ? [dispute] : [])
+        return (status.disputed ? [dispute] : heirs.contains(status.cluster) ? [copy] : [])
             + (status.ancestors.isEmpty || status.ownsAncestors ? [] : [ancestors])
     }
 }

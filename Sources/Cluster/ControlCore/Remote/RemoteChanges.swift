@@ -68,10 +68,10 @@ package final class RemoteChanges {
             let remote = context.state.remote
             context.inBucket(
                 { bucket throws(BucketError) in
-                    guard remote.isDisputed else { return 0 }
                     let folder = ClusterFolder(of: cluster, in: bucket)
-                    let points = try folder.points()
+                    let points = remote.isDisputed ? try folder.points() : []
                     try folder.delete(points.filter(remote.isForeign))
+                    // A copy that has written no point leaves its marker without a dispute here.
                     try folder.remove(heir: cluster)
                     return points.last?.number ?? 0
                 }, then: cleared)

@@ -45,6 +45,12 @@ final class Sweeper {
         }
         let listed = step(of: failed) { [self] (found: Findings) throws(Fault) in
             isHeldByHeirs = !found.heirs.isEmpty
+            guard !found.heirs.contains(context.clusterID) else {
+                throw Fault(
+                    .storageFailed,
+                    "nothing is deleted in the bucket since a copy of this cluster has used it; "
+                        + "stop the copy, then run cordwood remote adopt")
+            }
             guard !isHeldByHeirs else {
                 throw Fault(
                     .storageFailed,
