@@ -55,7 +55,9 @@ struct RestoreText {
         case .preview:
             "\nNothing was changed. To restore this point:\n"
                 + "  cordwood cluster restore \(cluster) --point \(number) --yes\n"
-        case .alreadyRestored: "this cluster was already restored from cluster \(cluster)\n"
+        case .alreadyRestored:
+            "this cluster was already restored from cluster \(cluster)\n"
+                + "Nothing was changed. Another point can only be restored into a new cluster.\n"
         case .restored:
             """
             restored point \(number) of cluster \(cluster)
