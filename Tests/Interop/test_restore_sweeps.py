@@ -109,16 +109,18 @@ def test_a_restore_whose_point_expires_before_its_marker_is_stored_fails_cleanly
     site = make_site(settings=FEW_POINTS)
     values = site.write("orders", ["one"])
     drill = make_site()
-    site.wait_for_sweep()
     drill.proxy.hold("PUT", "/heirs/")
     with drill.launch("cluster", "restore", site.id, "--yes", "--timeout", "2m") as command:
         try:
             assert drill.proxy.is_holding.wait(SECONDS)
-            wait_until_deleted(site, site.keys("points/"))
+            # As a sweep would, which may come later than the request's timeout.
+            for key in site.keys("points/"):
+                site.bucket.delete(key)
             drill.proxy.resume()
             assert command.wait(SECONDS) != 0 and "/points/" in command.stdout.read()
         finally:
             command.kill()
+    site.save()
     assert drill.restore(site).read("orders") == values
 
 

@@ -4,6 +4,7 @@ internal import CommitLog
 internal import CordwoodClient
 internal import Disk
 internal import Faults
+internal import HostCore
 
 /// An error report for users: the failure, its cause and a remedy.
 struct ErrorReport: Equatable {
@@ -29,6 +30,9 @@ struct ErrorReport: Equatable {
         why =
             known?.cause
             ?? "The server is newer than this client and returned an unknown error code."
+        if error.hint == Fault.bucketHint {
+            why = "The bucket is unreachable, or refuses the request."
+        }
         remedy = error.hint.isEmpty ? known?.remedy ?? "cordwood version" : error.hint
         status = known.map(ProgramStatus.init) ?? .failed
     }

@@ -78,7 +78,7 @@ extension Fault {
             // Clients repeat the request after this code, and keep their connection.
             self.init(
                 .overloaded, "\(name): \(error)",
-                hint: "cordwood remote status shows the failures of the bucket.")
+                hint: Self.bucketHint)
         case .damaged(let damage):
             self.init(
                 .dataLoss, "\(name): \(damage)",
@@ -107,9 +107,13 @@ extension Fault {
         }
     }
 
+    /// The hint of all faults that the bucket causes, which have no code of their own.
+    package static let bucketHint =
+        "cordwood remote check, on the machine of a server, tests the bucket."
+
     /// The fault for a failed call of the bucket.
     package init(_ error: BucketError) {
-        let hint = error.isLoss ? nil : "cordwood remote check tests the bucket."
+        let hint = error.isLoss ? nil : Self.bucketHint
         guard error.reason != .stopped else {
             self.init(.shuttingDown, error.description)
             return

@@ -5986,7 +5986,7 @@ export function users(signal) {
 """#),
         ConsoleFile(
             path: "/console/topic-settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""47b0ef74547bbd96""#,
+            etag: #""58df714a65f17990""#,
             content: #"""
 export const DESCRIPTIONS = {
 "cleanup.policy": "Cleanup policy. delete: remove records by retention.ms and retention.bytes. compact: keep the latest record of each key; every record must have a key. Non-default values require feature level 5.",
@@ -6000,6 +6000,8 @@ export const DESCRIPTIONS = {
 "errors.deadletterqueue.group.enable": "Whether share groups may write their dead letters to the topic. Non-default values require feature level 12.",
 "flush.messages": "Maximum number of records between syncs of a partition. Any non-default value sets the topic's durability to fsync. Non-default values require feature level 5.",
 "flush.ms": "Maximum time before a record is synced. It overrides a durability setting that would sync later; 0 means fsync. Non-default values require feature level 5.",
+"local.retention.bytes": "Maximum size of a tiered partition on each disk before its oldest uploaded segments are evicted; -1 for no limit, -2 for retention.bytes. Non-default values require feature level 5.",
+"local.retention.ms": "Age at which uploaded segments of a tiered topic are evicted from disk; -1 for no limit, -2 for retention.ms. Non-default values require feature level 5.",
 "max.compaction.lag.ms": "Age at which a segment is closed and compacted, regardless of the dirty ratio. Non-default values require feature level 5.",
 "max.message.bytes": "Maximum size of a record or record batch.",
 "message.timestamp.after.max.ms": "With CreateTime, a batch is rejected if a timestamp is ahead of the leader's clock by more than this. Non-default values require feature level 9.",
@@ -6008,6 +6010,9 @@ export const DESCRIPTIONS = {
 "min.cleanable.dirty.ratio": "Minimum uncompacted fraction of a partition's closed segments that triggers compaction. Non-default values require feature level 5.",
 "min.compaction.lag.ms": "Minimum age of a record before it can be compacted. Non-default values require feature level 5.",
 "min.insync.replicas": "Minimum number of replicas that must store a record before it is acknowledged. A majority is always required, and is the value reported to Kafka clients. A larger value is rejected.",
+"remote.log.copy.disable": "Whether uploads are stopped. The records in the bucket stay readable. Non-default values require feature level 5.",
+"remote.log.delete.on.disable": "Whether remote.storage.enable may be turned off, which deletes all uploaded records. Non-default values require feature level 5.",
+"remote.storage.enable": "Whether the topic's records are uploaded to remote.bucket, for restore points and, unless the topic is compacted, as a second tier. Non-default values require feature level 13.",
 "replicas": "Replication factor. With auto it is 3 in a cluster of three or more servers, otherwise 1.",
 "retention.bytes": "Maximum size of a partition before its oldest segments are deleted; -1 for no limit.",
 "retention.ms": "Retention time. Older records are deleted in whole segments; -1 for no limit.",
@@ -6020,17 +6025,12 @@ export const DESCRIPTIONS = {
 "follower.replication.throttled.replicas": "No effect. The server's leader.replication.throttled.rate applies to all topics. Non-default values require feature level 5.",
 "index.interval.bytes": "No effect. The server chooses the density and the size of its indexes. Non-default values require feature level 5.",
 "leader.replication.throttled.replicas": "No effect. The server's leader.replication.throttled.rate applies to all topics. Non-default values require feature level 5.",
-"local.retention.bytes": "No effect. All records are stored on local disk. Non-default values require feature level 5.",
-"local.retention.ms": "No effect. All records are stored on local disk. Non-default values require feature level 5.",
 "message.downconversion.enable": "No effect. Batches are stored and sent in the format of Kafka 0.11 and later. Non-default values require feature level 5.",
 "message.format.version": "No effect. Batches are stored and sent in the format of Kafka 0.11 and later. Non-default values require feature level 5.",
 "preallocate": "No effect. The server decides when to allocate space. Non-default values require feature level 5.",
-"remote.log.copy.disable": "No effect. All records are stored on local disk. Non-default values require feature level 5.",
-"remote.log.delete.on.disable": "No effect. All records are stored on local disk. Non-default values require feature level 5.",
 "segment.index.bytes": "No effect. The server chooses the density and the size of its indexes. Non-default values require feature level 5.",
 "segment.jitter.ms": "No effect. Segments are rolled at segment.ms, without jitter. Non-default values require feature level 5.",
 "message.timestamp.difference.max.ms": "Fixed: message.timestamp.before.max.ms and .after.max.ms replace it.",
-"remote.storage.enable": "Fixed: all records are stored on local disk.",
 "unclean.leader.election.enable": "Fixed: a majority of the replicas has every acknowledged record."
 };
 
