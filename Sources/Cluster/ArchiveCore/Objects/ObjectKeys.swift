@@ -44,7 +44,8 @@ package struct ObjectKeys: Sendable {
     /// The name in the key of a point; `nil` for any other key.
     package func pointName(in key: String) -> PointName? {
         let parts = key.dropFirst(points.count).split(separator: "-")
-        guard parts.count == 2, let number = UInt64(parts[0]),
+        // The numbers after that of an adopted point must not overflow.
+        guard parts.count == 2, let number = UInt64(parts[0]), number < 1 << 62,
             let random = UInt64(parts[1], radix: 16)
         else { return nil }
         let name = PointName(number: number, random: random)
