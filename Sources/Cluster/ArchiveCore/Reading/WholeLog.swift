@@ -67,7 +67,7 @@ package struct WholeLog: Sendable {
             file.footer.block(of: offset.rawValue), source.aheadCount(in: file.path)
         )
         // The end advances in steps, so that each request is for several blocks.
-        let step = min(max(1, count / 4), 8)
+        let step = max(1, count / 4)
         source.prefetch(blocks: file.blocks(first..<max(first, (first + count) / step * step)))
         let rest = (first + count - file.footer.blockChecksums.count) / step * step
         // A failure here shows when the reader gets there.

@@ -78,7 +78,8 @@ final class ArchiveLedger {
             guard replica.raft.term > known.term, !mayHaveLost else { return }
             return timeline.fail("\(replica.name) leads with an outdated archive")
         }
-        guard !mayHaveLost || state.manifest.serial.term == replica.raft.term else { return }
+        guard !mayHaveLost || logs[id] != nil || state.manifest.serial.term == replica.raft.term
+        else { return }
         logs[id] = Current(state: state, keys: keys(of: state, in: id, for: replica.name))
         committed.formUnion(logs[id]?.keys ?? [])
     }

@@ -287,6 +287,8 @@ public final class Log {
     /// The first offset that has not been deleted.
     public var logStartOffset: Offset {
         guard let archive = readableArchive?.state else { return localStart }
+        // No eviction passes the archive's end, so the entry has applied, even if the commit index is behind.
+        if localStart > archive.end.offset, localStart == statedStart { return localStart }
         let start = archiveEntries.reduce(max(agreedStart, termHistory.committedStart)) {
             max($0, $1.state.start)
         }
