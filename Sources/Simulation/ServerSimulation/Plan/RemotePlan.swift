@@ -13,6 +13,8 @@ struct RemotePlan {
     let retryTime: Int64
     /// The share of the bucket's calls that fail, and of the steps that pause for seconds.
     let (failurePercent, pausePercent): (Int, Int)
+    /// The share of upload steps during which the leader is deposed.
+    let deposePercent: Int
     /// When a second cluster begins to restore this one; `nil` for never.
     let drillTime: Int64?
 
@@ -26,6 +28,7 @@ struct RemotePlan {
         retryTime = random.pick([0, 0, 1000, 4000])
         (failurePercent, pausePercent) = (random.pick([0, 1, 5]), random.pick([0, 2, 10]))
         drillTime = random.happens(percent: 50) ? random.time(duration / 3...duration + 2000) : nil
+        deposePercent = random.pick([0, 0, 3])
     }
 
     /// Draws the settings of a new topic.

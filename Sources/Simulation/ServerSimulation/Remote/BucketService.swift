@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Buckets
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
 internal import SimulatedDisk
 internal import SimulationCore
 
@@ -48,6 +52,22 @@ final class BucketService {
             checkDeletions()
             process.after(delay()) { resume(outcome) }
         }
+    }
+
+    /// Continues after a step of an upload; at times only once its leader was deposed and leads again.
+    func hold(_ step: UploadStep, at process: ServerProcess, then resume: @escaping () -> Void) {
+        guard plan.deposePercent > 0, timeline.now + 3000 < duration,
+            random.happens(percent: plan.deposePercent),
+            let term = process.shards.replica(of: step.group)?.raft.term
+        else { return resume() }
+        process.shards.thread(of: step.group).stall(for: 3000)
+        let deadline = timeline.now + 9000
+        func look() {
+            let replica = process.shards.replica(of: step.group)
+            let leadsAgain = replica?.isReady == true && replica?.raft.term != term
+            if leadsAgain || timeline.now >= deadline { resume() } else { process.after(100, look) }
+        }
+        look()
     }
 
     private func delay() -> Int64 {

@@ -292,14 +292,14 @@ final class ShardThread {
                     $0.issuePermit { [self] permit in submit { $0.receive(permit) } }
                 }
             case .run(let job, _):
-                guard case .upload = job, let store = world.store else {
+                guard case .upload(let step) = job, let store = world.store else {
                     inBackground({ [self] in run(job) }, then: { $0.end($1) })
                     continue
                 }
                 store.perform(at: process) { [self] in
                     run(job)
                 } then: { [self] ended in
-                    submit { $0.end(ended) }
+                    store.hold(step, at: process) { [self] in submit { $0.end(ended) } }
                 }
             // A real server only logs the failure too.
             case .mark(let callers): try? callers.spec.markIncomplete(in: process.directory)
