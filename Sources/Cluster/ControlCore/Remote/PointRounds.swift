@@ -26,6 +26,11 @@ final class PointRounds {
     /// The longest pause after a failed round, in milliseconds.
     private static let retryPause: Int64 = 10_000
 
+    /// The points that a server makes after its start before it sweeps.
+    ///
+    /// If it is a copy, it finds a point of the original meanwhile.
+    private static let trialCount = 3
+
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
@@ -34,6 +39,7 @@ final class PointRounds {
     /// When the next round begins; `nil` before the first one of this controller.
     private var due: Int64?
     private var isRunning = false
+    private var pointCount = 0
     /// The newest kept point without its state, for the logs that do not finish in time.
     private var last: RestorePoint?
 
@@ -82,7 +88,9 @@ final class PointRounds {
                 isRunning = false
                 return
             }
-            guard name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs else {
+            pointCount += 1
+            let isDue = name.number % settings.sweepCount == 0 || sweeper.isHeldByHeirs
+            guard isDue, pointCount > Self.trialCount else {
                 isRunning = false
                 return
             }
