@@ -174,7 +174,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), ProxyConnection)
         self.store_port = port
         self.endpoint = f"http://127.0.0.1:{self.server_address[1]}"
-        self.latency = 0
+        self.latency = 0.0
         self.log = []
         self.is_refusing = False
         self.is_passing = threading.Event()

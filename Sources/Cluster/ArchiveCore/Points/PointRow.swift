@@ -17,6 +17,7 @@ package struct PointRow: Sendable, Equatable {
     /// The term of the last archived entry.
     package var lastTerm = Term.zero
     /// A time up to which the archive has all committed records; `.none` if the log is not uploaded.
+    ///
     /// It is 0 if the first upload is unfinished.
     package var time = Timestamp.none
 
