@@ -309,7 +309,7 @@ def protos(registry, tmp_path_factory):
     """Registers files as text; returns their folder, pool, descriptors and requests."""
     folder = tmp_path_factory.mktemp("protos")
     texts = {"options.proto": OPTIONS, "order.proto": ORDER}
-    for name in ("records", "log_service", "topic_service"):
+    for name in ("records", "remote", "log_service", "topic_service"):
         path = f"cordwood/v1/{name}.proto"
         texts[path] = (ROOT / "proto" / path).read_text()
     for name, text in texts.items():

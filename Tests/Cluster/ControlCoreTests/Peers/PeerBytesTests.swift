@@ -63,7 +63,8 @@ struct PeerBytesTests {
         check(ArchiveCall(round: 2, logs: [log]), "0000000000000002 \(narrowGroup)")
         check(
             ArchiveCall.Response(rows: [PointRow(log: log, state: nil, term: Term(3))]),
-            "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 00")
+            "\(narrowGroup) 0000000000000003 0000000000000000 ffffffffffffffff 0000000000000000 00"
+        )
     }
 
     @Test func admit() {
