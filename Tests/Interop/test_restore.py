@@ -143,6 +143,8 @@ def test_a_restore_shows_its_progress_and_continues_after_a_crash(make_site):
         finally:
             command.kill()
     new.restart()
+    # A server takes the command once it has reached its bucket again.
+    eventually(lambda: new.attempt("cluster", "restore", old.id).returncode == 0, SECONDS)
     with new.launch("cluster", "restore", old.id, "--yes") as command:
         try:
             assert any("partitions built" in line for line in command.stdout)

@@ -203,6 +203,25 @@ def test_a_lost_checkpoint_moves_no_start(server):
     topic.write(2).wait_for_eviction().check()
 
 
+def test_a_lost_last_store_moves_no_start(server):
+    topic = Topic(server).write(3).wait_for_eviction()
+
+    def tiers():
+        described = json.loads(server.command("topic", "describe", topic.name, "-o", "json"))
+        return [described["partition_states"][0].get(key) for key in ("start", "tiered_end")]
+
+    before = tiers()
+    assert before[0] == 0 < before[1]
+    assert server.stop() == 0
+    max(topic.folder().glob("*.store")).write_bytes(b"")
+    server.start()
+    assert tiers() == before
+    assert server.stop() == 0
+    server.command("debug", "repair", server.data, "--yes")
+    server.start()
+    assert tiers() == before
+
+
 # Wrong settings
 
 

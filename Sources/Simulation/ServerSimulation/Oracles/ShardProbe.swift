@@ -46,7 +46,11 @@ struct ShardProbe {
             timeline.fail("the readers of \(replica.name) lose committed records")
         }
         guard replica.group != .metadata, !machine.isLost else { return }
-        if replica.log.logStartOffset != callers.start { world.records.checkStart(of: replica) }
+        // A follower whose state entries are lost takes its local start for the log start, until it is repaired.
+        let mayLackState = world.store != nil && machine.isDamaged && !replica.isReady
+        if replica.log.logStartOffset != callers.start, !mayLackState {
+            world.records.checkStart(of: replica)
+        }
         callers.start = replica.log.logStartOffset
         world.records.noteStart(of: replica)
         if !machine.isDamaged || replica.isReady { world.archives?.check(replica) }

@@ -188,7 +188,7 @@ public final class Log {
             settings.commitRule == .byCaller
             ? try TermHistoryRecovery(
                 directory: directory, fileSystem: fileSystem, segments: segments
-            ).run(result.checkpoint) : TermHistory()
+            ).run(after: result, isOnlyCopy: !settings.isMended) : TermHistory()
         term = settings.commitRule == .byCaller ? termHistory.lastTerm : result.term
         (syncedIndex, flushedIndex) = (result.durableIndex, result.durableIndex)
         syncedOffset = result.durableOffset

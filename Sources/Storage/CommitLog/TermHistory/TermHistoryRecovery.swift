@@ -49,16 +49,41 @@ struct TermHistoryRecovery {
     }
 
     /// The term history as of the last frame, starting from the file that the checkpoint names.
-    func run(_ checkpoint: Checkpoint?) throws(LogError) -> TermHistory {
-        guard let checkpoint, let checksum = checkpoint.termHistoryChecksum,
+    ///
+    /// - Parameter isOnlyCopy: Whether the log has no other replica. It then never truncates, so the
+    ///   file's states hold even if their frames are lost.
+    func run(after result: LogRecovery.Result, isOnlyCopy: Bool) throws(LogError) -> TermHistory {
+        guard let checkpoint = result.checkpoint, let checksum = checkpoint.termHistoryChecksum,
             let known = try readFile(checksum),
             let number = segments.firstIndex(where: { $0.baseOffset == checkpoint.segment })
-        else { return try run() }
+        else {
+            let mayHaveEvicted = isOnlyCopy && result.logStartOffset > .zero
+            return try mayHaveEvicted ? withStatesOfFile(run(), before: result.nextIndex) : run()
+        }
         return try replay(onto: known, from: number, position: checkpoint.position)
     }
 
-    /// The content of the file, if it has the checksum from the checkpoint.
-    func readFile(_ checksum: UInt32) throws(LogError) -> TermHistory? {
+    /// Adds the states that only the file still has, without which archived records would seem deleted.
+    private func withStatesOfFile(_ found: TermHistory, before end: LogIndex) throws(LogError)
+        -> TermHistory
+    {
+        guard let saved = try readFile(nil), !saved.states.isEmpty else {
+            return found
+        }
+        var history = found
+        for state in saved.states
+        where state.index < end && state.index > history.states.last?.index ?? .zero {
+            history.noteState(state)
+        }
+        for start in saved.starts
+        where start.index < end && start.index > history.starts.last?.index ?? .zero {
+            history.noteStart(start)
+        }
+        return history
+    }
+
+    /// The content of the file, if it is intact and has the checksum from the checkpoint, if one is given.
+    func readFile(_ checksum: UInt32?) throws(LogError) -> TermHistory? {
         try onDisk { () throws(FileError) -> TermHistory? in
             let path = directory + "/" + Self.name
             guard let status = try fileSystem.status(of: path), status.kind == .file,
@@ -67,8 +92,8 @@ struct TermHistoryRecovery {
             let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: Int(status.size))
             let content = Array(bytes.dropLast(4))
             let stated = bytes.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-            guard bytes.count == Int(status.size), stated == checksum,
-                CRC32C.checksum(content) == checksum
+            guard bytes.count == Int(status.size), stated == checksum ?? stated,
+                CRC32C.checksum(content) == stated
             else { return nil }
             return TermHistory(content[...])
         }
