@@ -260,6 +260,14 @@ let package = Package(
             ],
             settings: pure),
 
+        module(
+            "Cluster/MirrorCore",
+            [
+                "KafkaProtocol", "ControlCore", "HostCore", "GroupCore", "ClusterCore",
+                "AccessCore",
+                "Replication", "CommitLog", "Records", "Faults", "Bytes", deque,
+            ], settings: pure),
+
         // The broker's threads, and the program around them.
         module("Server/Telemetry", ["Faults", "Bytes", logging]),
         module("Server/Meters", [metrics]),
@@ -294,7 +302,8 @@ let package = Package(
             "Server/BrokerRuntime",
             [
                 "ArchiveCore", "Buckets", "TransactionCore", "Participation",
-                "ShareCore", "Callers", "Members", "Coordination", "Registry", "Schemas", "Tokens",
+                "MirrorCore", "ShareCore", "Callers", "Members", "Coordination", "Registry",
+                "Schemas", "Tokens",
                 "Coordinators", "PartitionRuntime", "ControlCore", "HostCore", "Threading",
                 "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore", "Replication",
                 "CommitLog", "Disk", "Records", "Repeats", "Faults", "Bytes", deque, logging,

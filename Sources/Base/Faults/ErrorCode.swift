@@ -97,6 +97,9 @@ public struct Fault: Error, Sendable, Equatable, CustomStringConvertible {
     /// The records for which a batch was refused.
     package var refusedRecords: [RefusedRecord] = []
 
+    /// The state of a mirror for which a batch was refused.
+    package var mirrorRefusal: MirrorRefusal?
+
     /// A fault with these values.
     public init(
         _ code: ErrorCode, _ message: String, hint: String? = nil,

@@ -10,15 +10,17 @@ internal import Bytes
 ///        16… a change of servers, 32… a change of topics, 48 the whole state, 49 the same with
 ///        rules and users, 50 the same with initial terms, 51 the same with throttles and
 ///        numbers of voters, 52 the same with named listeners, 53 the same with group settings,
-///        54 the same with schemas, 55 the same with restore points, 64… a change of access,
-///        80 a change of group settings, 96… a change of the schema registry, 112… of the bucket
+///        54 the same with schemas, 55 the same with restore points, 56 the same with mirrors,
+///        64… a change of access,
+///        80 a change of group settings, 96… a change of the schema registry, 112… of the bucket,
+///        128… of mirrors
 ///  2 16  topic id, for kinds 1 to 4
 /// 18  …  created: name, u32 partition count, settings
 ///        configured: settings
 ///        partitions added: u32 partition count, the new total
 ///  2  8  producer ids reserved: i64, the first id that is not reserved
 ///  2  …  the others: see ServerChange, TopicChange, AccessChange, GroupConfigChange,
-///        SchemaChange, RemoteChange and ClusterState+Bytes
+///        SchemaChange, RemoteChange, MirrorChange and ClusterState+Bytes
 /// ```
 ///
 /// A text is a u16 length and UTF-8. Settings are a u16 count and as many pairs of texts, a name
@@ -41,6 +43,7 @@ public enum ClusterEvent: Sendable, Equatable {
     case group(GroupConfigChange)
     case schema(SchemaChange)
     case remote(RemoteChange)
+    case mirror(MirrorChange)
     /// A snapshot: the result of all earlier entries, which the log then no longer needs.
     case state(ClusterState)
 
@@ -76,6 +79,7 @@ public enum ClusterEvent: Sendable, Equatable {
         case .group(let change): change.append(to: &bytes)
         case .schema(let change): change.append(to: &bytes)
         case .remote(let change): change.append(to: &bytes)
+        case .mirror(let change): change.append(to: &bytes)
         case .state(let state): state.append(to: &bytes)
         }
         return bytes
@@ -118,6 +122,7 @@ public enum ClusterEvent: Sendable, Equatable {
         case GroupConfigChange.kind: return .group(try GroupConfigChange(&reader))
         case SchemaChange.kinds: return .schema(try SchemaChange(kind: kind, &reader))
         case RemoteChange.kinds: return .remote(try RemoteChange(kind: kind, &reader))
+        case MirrorChange.kinds: return .mirror(try MirrorChange(kind: kind, &reader))
         case ClusterState.kinds: return .state(try ClusterState(kind: kind, &reader))
         default: throw ByteReader.Malformed()
         }

@@ -34,6 +34,10 @@ public struct ClusterState: Sendable, Equatable {
     package internal(set) var registry = RegistryState()
     /// The restore points in the cluster's bucket.
     package internal(set) var remote = RemoteState()
+    /// The mirrors, sorted by name.
+    package internal(set) var mirrors: [Mirror] = []
+    /// The first producer id that may still be given; earlier ones may be those of a mirror's source.
+    package internal(set) var producerIDsStart: Int64 = 0
     /// The first producer id that is not reserved.
     public internal(set) var producerIDsEnd: Int64 = 0
     /// The answers to the latest requests, oldest first.
@@ -157,6 +161,7 @@ extension ClusterState {
             // The import would undo the change.
             throw Self.importing
         case .remote(let change): try decide(change)
+        case .mirror(let change): try decide(change)
         case .access(let change): try decide(change)
         case .group(let change): try groupConfigs.apply(change)
         case .schema(let change): try registry.apply(change)

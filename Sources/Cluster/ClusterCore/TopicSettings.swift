@@ -98,6 +98,8 @@ public struct TopicSettings: Sendable, Equatable {
     package var takesDeadLetters = false
     /// `remote.*` and `local.retention.*`.
     package var remote = RemoteTopicSettings()
+    /// `nil` unless the topic belongs to a mirror.
+    package internal(set) var mirror: TopicMirrorSettings?
     /// `compression.type`.
     public var compression: Compression = .producer
 

@@ -17,6 +17,17 @@ extension ByteReader {
         try list { reader throws(Malformed) in try reader.integer() }
     }
 
+    package mutating func texts() throws(Malformed) -> [String] {
+        try list { reader throws(Malformed) in try reader.text() }
+    }
+
+    /// Reads a list of offsets that a mirror can have.
+    package mutating func offsets() throws(Malformed) -> [Int64] {
+        let offsets = try list { reader throws(Malformed) in try reader.integer(Int64.self) }
+        guard offsets.allSatisfy((0...MirroredTopic.offsetMax).contains) else { throw Malformed() }
+        return offsets
+    }
+
     mutating func settings() throws(Malformed) -> [TopicOverride] {
         try list(UInt16.self) { reader throws(Malformed) in
             TopicOverride(name: try reader.text(), value: try reader.text())

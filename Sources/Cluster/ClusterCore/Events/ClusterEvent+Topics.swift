@@ -10,6 +10,7 @@ extension ClusterEvent {
             case .begin, .finish: true
             default: false
             }
+        case .mirror(let change): if case .remove = change.action { true } else { false }
         default: false
         }
     }
@@ -21,6 +22,7 @@ extension ClusterEvent {
             .partitionsAdded(let id, _):
             [id]
         case .topic(let change): change.topic.map { [$0] } ?? []
+        case .mirror(let change): change.topic.map { [$0] } ?? []
         case .state(let state): state.topics.map(\.id)
         case .producerIDsReserved, .server, .access, .group, .schema, .remote: []
         }

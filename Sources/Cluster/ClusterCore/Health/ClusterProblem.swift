@@ -109,3 +109,27 @@ public struct ClusterHealth: Sendable, Equatable {
     /// Whether there are no problems but warnings.
     public var isHealthy: Bool { problems.allSatisfy(\.isWarning) }
 }
+
+extension ClusterProblem {
+    /// A problem of a kind that ``Kind`` lacks.
+    init(
+        _ name: String, like kind: Kind, isWarning: Bool = false, _ message: String, remedy: String,
+        servers: [UInt32] = []
+    ) {
+        self.init(kind, isWarning: isWarning, message, remedy: remedy, servers: servers)
+        self.name = name
+    }
+
+    /// Each text once, in the order of its first mention, with the servers that report it.
+    static func grouped(_ found: [(UInt32, String)]) -> [(String, [UInt32])] {
+        var groups: [(String, [UInt32])] = []
+        for (server, text) in found {
+            guard let place = groups.firstIndex(where: { $0.0 == text }) else {
+                groups.append((text, [server]))
+                continue
+            }
+            if groups[place].1.last != server { groups[place].1.append(server) }
+        }
+        return groups
+    }
+}

@@ -59,6 +59,7 @@ public struct ClusterSurvey: Sendable, Equatable {
         health.problems += TopicSettingsReview(of: self).problems
         health.problems += ServerSettingsReview(of: self).problems
         health.problems += BucketReview(of: self).problems
+        health.problems += MirrorReview(of: self).problems
         health.problems =
             health.problems.filter { !$0.isWarning } + health.problems.filter(\.isWarning)
         return health

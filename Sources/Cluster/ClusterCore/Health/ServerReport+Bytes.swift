@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
+package import Bytes
 
 /// The bytes of a report, which a server answers another one with.
 ///
@@ -32,6 +32,7 @@ internal import Bytes
 ///      …  1 if a bucket follows, else 0: i64 interval of points and i64 uptime in milliseconds,
 ///         u64 bytes to upload, list of failures: text, list of lost objects: topic id,
 ///         u32 partition, text
+///      …  list of failures of mirrors: text
 /// ```
 ///
 /// Later versions append fields; the first ones end after the refusals.
@@ -90,6 +91,7 @@ extension ServerReport {
         }
         bytes.appendRefusals(deadLetterFailures.map { Refusal(name: $0.group, reason: $0.reason) })
         bytes.appendBucket(bucket)
+        bytes.appendList(mirrorFailures) { $1.appendText($0.shortened) }
         return bytes
     }
 
@@ -138,6 +140,7 @@ extension ServerReport {
                 DeadLetterFailure(group: $0.name, reason: $0.reason)
             }
             bucket = reader.isAtEnd ? nil : try reader.bucket()
+            mirrorFailures = reader.isAtEnd ? [] : try reader.texts()
         } catch {
             return nil
         }
@@ -176,7 +179,7 @@ extension ByteReader {
         guard try flag() else { return nil }
         var bucket = BucketReport(pointInterval: try integer(), uptime: try integer())
         bucket.backlog = try integer()
-        bucket.failures = try list { reader throws(Malformed) in try reader.text() }
+        bucket.failures = try texts()
         bucket.lostObjects = try failures()
         return bucket
     }
@@ -217,7 +220,7 @@ extension ByteReader {
         }
     }
 
-    mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
+    package mutating func flag() throws(Malformed) -> Bool { try integer(UInt8.self) != 0 }
 
     fileprivate mutating func clientPorts() throws(Malformed) -> [ServerReport.ClientPort] {
         try list { reader throws(Malformed) in
@@ -233,5 +236,5 @@ extension ByteReader {
 
 extension String {
     /// The first 1000 bytes.
-    var shortened: String { String(decoding: utf8.prefix(1000), as: UTF8.self) }
+    package var shortened: String { String(decoding: utf8.prefix(1000), as: UTF8.self) }
 }

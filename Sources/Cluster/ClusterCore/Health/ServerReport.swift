@@ -156,6 +156,8 @@ public struct ServerReport: Sendable, Equatable {
     package var deadLetterFailures: [DeadLetterFailure] = []
     /// `nil` if neither the server nor its cluster has a bucket.
     package var bucket: BucketReport?
+    /// The reasons why mirrors do not work on the server.
+    package var mirrorFailures: [String] = []
 
     /// The id of the metadata log's group, which belongs to no topic.
     public static let controller = TopicID(high: 0x636f_7264_6d65_7461, low: 0)

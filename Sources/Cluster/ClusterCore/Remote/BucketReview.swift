@@ -59,7 +59,7 @@ struct BucketReview {
                 }
             }
         }
-        return Self.grouped(found).map { text, servers in
+        return ClusterProblem.grouped(found).map { text, servers in
             ClusterProblem(
                 "bucket-object-lost", like: .replicasFailed,
                 "an object in the bucket is missing or damaged; \(text)",
@@ -71,7 +71,7 @@ struct BucketReview {
 
     private var failures: [ClusterProblem] {
         let found = reports.flatMap { report in report.bucket.failures.map { (report.server, $0) } }
-        return Self.grouped(found).map { text, servers in
+        return ClusterProblem.grouped(found).map { text, servers in
             ClusterProblem(
                 "bucket-failure", like: .settingsDiffer, isWarning: true,
                 "problem with the bucket on \(ClusterSurvey.list(servers)): \(text)",
@@ -98,29 +98,5 @@ struct BucketReview {
                     + "\(Self.intervalsMax) times remote.point.interval",
             remedy: "See `cordwood remote status` for failures and the upload backlog. Each "
                 + "uploaded partition needs a leader.")
-    }
-
-    /// Each text once, in the order of its first mention, with the servers that report it.
-    private static func grouped(_ found: [(UInt32, String)]) -> [(String, [UInt32])] {
-        var groups: [(String, [UInt32])] = []
-        for (server, text) in found {
-            guard let place = groups.firstIndex(where: { $0.0 == text }) else {
-                groups.append((text, [server]))
-                continue
-            }
-            if groups[place].1.last != server { groups[place].1.append(server) }
-        }
-        return groups
-    }
-}
-
-extension ClusterProblem {
-    /// A problem of a kind that ``Kind`` lacks.
-    fileprivate init(
-        _ name: String, like kind: Kind, isWarning: Bool = false, _ message: String, remedy: String,
-        servers: [UInt32] = []
-    ) {
-        self.init(kind, isWarning: isWarning, message, remedy: remedy, servers: servers)
-        self.name = name
     }
 }

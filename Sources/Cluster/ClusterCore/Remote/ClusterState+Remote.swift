@@ -104,6 +104,7 @@ extension ClusterState {
         let version = max(access.version, source.access.version) &+ 1
         (access, groupConfigs, registry) = (source.access, source.groupConfigs, source.registry)
         access.version = version
+        (mirrors, producerIDsStart) = (source.mirrors, source.producerIDsStart)
         // The source may have given ids after the point.
         producerIDsEnd = source.producerIDsEnd
         skipIDs()

@@ -33,6 +33,11 @@ public struct EffectiveSettings: Sendable, Equatable {
 
     mutating func set(policy: TopicSettings.CleanupPolicy) { values.cleanupPolicy = policy }
 
+    mutating func set(mirror: TopicMirrorSettings?) {
+        values.mirror = mirror
+        if !unsupported.isEmpty { values.mirror?.followsSource = false }
+    }
+
     mutating func disableRemoteStorage() { values.remote.isEnabled = false }
 
     mutating func suspendRetention() {

@@ -29,11 +29,13 @@ internal import Bytes
 ///       …  from kind 53 on: list of consumer groups: text id, settings
 ///       …  from kind 54 on: the schema registry, as in RegistryState
 ///       …  from kind 55 on: the bucket, as in RemoteState
+///       …  from kind 56 on: i64 first producer id that may be given, list of mirrors; for each topic, in
+///          the order above, u8 1 and the mirrored topic, or 0
 /// ```
 ///
 /// A state with other fields needs another kind of event.
 extension ClusterState {
-    static let kinds = plainKind...remoteKind
+    static let kinds = plainKind...mirrorsKind
     private static let plainKind: UInt8 = 48
     /// The kind with rules or users, which releases before feature level 3 cannot read.
     private static let accessKind: UInt8 = 49
@@ -49,9 +51,12 @@ extension ClusterState {
     private static let schemasKind: UInt8 = 54
     /// The kind with a bucket, which releases before feature level 13 cannot read.
     private static let remoteKind: UInt8 = 55
+    /// The kind with mirrors, which releases before feature level 14 cannot read.
+    private static let mirrorsKind: UInt8 = 56
 
     /// The oldest kind that can hold the state.
     private var kind: UInt8 {
+        if !mirrors.isEmpty || producerIDsStart > 0 { return Self.mirrorsKind }
         if remote != RemoteState() { return Self.remoteKind }
         if !registry.isPristine { return Self.schemasKind }
         if !groupConfigs.isEmpty { return Self.groupsKind }
@@ -105,6 +110,13 @@ extension ClusterState {
         if kind >= Self.groupsKind { groupConfigs.append(to: &bytes) }
         if kind >= Self.schemasKind { registry.append(to: &bytes) }
         if kind >= Self.remoteKind { remote.append(to: &bytes) }
+        guard kind >= Self.mirrorsKind else { return }
+        bytes.appendBigEndian(producerIDsStart)
+        bytes.appendList(mirrors) { $0.append(to: &$1) }
+        for topic in topics {
+            bytes.append(topic.mirror == nil ? 0 : 1)
+            topic.mirror?.append(to: &bytes)
+        }
     }
 
     /// Reads a snapshot; refuses a state that no sequence of events leads to.
@@ -148,7 +160,15 @@ extension ClusterState {
         if kind >= Self.groupsKind { groupConfigs = try GroupConfigs(&reader) }
         if kind >= Self.schemasKind { registry = try RegistryState(&reader) }
         if kind >= Self.remoteKind { remote = try RemoteState(&reader) }
+        if kind >= Self.mirrorsKind { try readMirrors(&reader) }
         guard flaw == nil else { throw ByteReader.Malformed() }
+    }
+
+    private mutating func readMirrors(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        (producerIDsStart, mirrors) = (try reader.integer(), try reader.list(of: Mirror.init))
+        for place in topics.indices where try reader.flag() {
+            topics[place].mirror = try MirroredTopic(&reader)
+        }
     }
 
     private mutating func readSettings(_ reader: inout ByteReader) throws(ByteReader.Malformed) {

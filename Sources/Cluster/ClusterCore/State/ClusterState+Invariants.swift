@@ -13,6 +13,7 @@ extension ClusterState {
     /// A snapshot from a disk or another server is refused for the same reasons.
     var flaw: String? {
         clusterFlaw ?? topicsFlaw ?? placementsFlaw ?? deletionsFlaw ?? throttlesFlaw ?? access.flaw
+            ?? mirrorsFlaw
     }
 
     private var throttlesFlaw: String? {

@@ -47,9 +47,11 @@ extension ClusterState {
     package static let shareGroupsLevel: UInt16 = 12
     /// The feature level from which logs have archives in object storage, and the state has restore points.
     package static let objectStorageLevel: UInt16 = 13
+    /// The feature level from which topics can be mirrors.
+    package static let mirrorsLevel: UInt16 = 14
 
     /// The highest feature level that this release knows.
-    public static let knownLevel = objectStorageLevel
+    public static let knownLevel = mirrorsLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -16,6 +16,8 @@ extension ClusterState {
         /// Kafka clients ignore a leader whose epoch is below one that they have seen under the
         /// topic's name, so a re-created topic must not begin at 0 again.
         public internal(set) var initialTerm: UInt64 = 0
+        /// `nil` unless the topic belongs to a mirror.
+        package var mirror: MirroredTopic?
 
         /// The most partitions of a topic.
         ///

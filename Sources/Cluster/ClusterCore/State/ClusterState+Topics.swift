@@ -108,6 +108,9 @@ extension ClusterState {
                         ? "new partitions cannot start at \(first)"
                         : "the new count must be higher, not \(count)"))
         }
+        guard !topics[place].isMirror || topics[place].mirror?.phase == .copying else {
+            throw Fault(.overloaded, "\(topics[place].name) is being promoted")
+        }
         try Topic.check(partitionCount: count)
         try check(partitions)
         for wanted in partitions.dropFirst(before - first) {

@@ -32,6 +32,7 @@ package final class ProducerIDs {
 
     package func allocate(then completion: @escaping Completion<Int64>) {
         if let failure = context.failure { return completion(.failure(failure)) }
+        if reserved.lowerBound < context.state.producerIDsStart { reserved = 0..<0 }
         if let id = reserved.popFirst() { return completion(.success(id)) }
         waiting.append(completion)
         guard waiting.count == 1 else { return }

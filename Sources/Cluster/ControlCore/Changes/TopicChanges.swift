@@ -34,10 +34,11 @@ package final class TopicChanges {
     /// - Parameters:
     ///   - replicas: The number of replicas of each partition, unless `settings` has one.
     ///   - assignment: The servers of each partition, in place of both counts; the first should lead.
+    ///   - mirror: The topic that the new one copies.
     package func create(
         _ name: String, partitionCount: Int?, settings: [TopicOverride],
         replicas: ReplicaCount = .auto, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
-        then completion: @escaping Completion<AppliedTopic>
+        mirror: MirroredTopic? = nil, then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
         try TopicName.check(name)
         try context.state.checkIsNew(name)
@@ -57,6 +58,7 @@ package final class TopicChanges {
                 &topic, asked: assignment.map { .fixed($0[0].count) } ?? replicas,
                 assigned: assignment?.map { ReplicaSet(voters: $0) })
             topic.place(partitions, from: 0)
+            topic.mirror = mirror
             return (
                 topic,
                 .create(id: id, name: name, partitions: partitions, settings: topic.overrides)
@@ -106,13 +108,20 @@ package final class TopicChanges {
     /// - Parameters:
     ///   - count: The new total.
     ///   - assignment: The servers of each new partition; the first should lead.
+    ///   - mirrored: The id of the topic, if its source has grown.
     package func grow(
         _ name: String, to count: Int, assignment: [[UInt32]]? = nil, validateOnly: Bool = false,
+        mirrored: TopicID? = nil,
         then completion: @escaping Completion<AppliedTopic>
     ) throws(Fault) {
         try ClusterState.Topic.check(partitionCount: count)
         propose(validateOnly: validateOnly, then: completion) { [self] _ throws(Fault) in
             var topic = try changeable(name)
+            guard mirrored == (topic.isMirror ? topic.id : nil) else {
+                throw Fault(
+                    .invalidArgument, "\(name) is a mirror, which has the partitions of its source",
+                    hint: "Add the partitions at the source, or promote the topic.")
+            }
             let before = topic.partitionCount
             guard count > before else {
                 throw Fault(
@@ -264,7 +273,11 @@ package final class TopicChanges {
             let (topic, change) = try decide(state)
             if !validateOnly { try gate.mark(for: topic.overrides) }
             expected = topic
-            return validateOnly ? [] : change.map { [.topic($0)] } ?? []
+            guard !validateOnly, let change else { return [] }
+            guard case .create = change, let mirrored = topic.mirror else {
+                return [.topic(change)]
+            }
+            return [ClusterEvent(mirror: .create(mirrored, change))]
         } then: { [context] result in
             completion(
                 result.map { _ in

@@ -229,7 +229,7 @@ final class ControlContext {
 /// The callback of a step: passes a failure to `completion`, and a value to the next step.
 ///
 /// An error of the next step goes to `completion` as well.
-func step<Value, Final>(
+package func step<Value, Final>(
     of completion: @escaping Completion<Final>, _ next: @escaping (Value) throws(Fault) -> Void
 ) -> Completion<Value> {
     { result in
@@ -242,12 +242,12 @@ func step<Value, Final>(
 }
 
 /// The callback of a last step, whose value is of no interest.
-func finishing<Value>(_ completion: @escaping Completion<Void>) -> Completion<Value> {
+package func finishing<Value>(_ completion: @escaping Completion<Void>) -> Completion<Value> {
     { completion($0.map { _ in }) }
 }
 
 /// Runs an operation for each element in turn, and stops at the first failure.
-func forEach<Element>(
+package func forEach<Element>(
     _ elements: ArraySlice<Element>, then completion: @escaping Completion<Void>,
     run operation: @escaping (Element, @escaping Completion<Void>) -> Void
 ) {

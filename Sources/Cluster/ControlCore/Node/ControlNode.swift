@@ -21,6 +21,10 @@ package import Replication
 /// owner repeats three steps, a turn: set ``now`` and call ``follow(_:)``, pass inputs and requests,
 /// and perform the outputs of ``endTurn()`` in order. It never waits for another server.
 package final class ControlNode {
+    /// A request without a value, from another thread.
+    package typealias Operation =
+        @Sendable (ControlNode, @escaping Completion<Void>) throws(Fault) -> Void
+
     package let topics: TopicChanges
     package let defaults: DefaultsChanges
     package let servers: ServerChanges
@@ -36,6 +40,7 @@ package final class ControlNode {
     package let producerIDs: ProducerIDs
     package let proposals: Proposals
     package let remote: RemoteChanges
+    package let mirrors: MirrorChanges
 
     private let context: ControlContext
     private let metadata: MetadataLog
@@ -93,6 +98,7 @@ package final class ControlNode {
         rounds = PointRounds(context, proposals, metadata, bucket)
         restorer = Restorer(context, proposals, metadata, bucket, reconciler)
         remote = RemoteChanges(context, proposals, bucket)
+        mirrors = MirrorChanges(context, proposals, gate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)
         retention = RetentionGate(context, proposals)

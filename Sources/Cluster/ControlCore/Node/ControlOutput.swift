@@ -81,6 +81,10 @@ package struct ControlNotice: Sendable {
     package var level: Level
     package var message: String
     package var fields: KeyValuePairs<String, String>
+
+    package init(level: Level, message: String, fields: KeyValuePairs<String, String>) {
+        (self.level, self.message, self.fields) = (level, message, fields)
+    }
 }
 
 /// Gets the result of an operation, once.

@@ -33,6 +33,11 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case resumeShare = 26
     case deadLetters = 27
     case archive = 28
+    case mirrorProbe = 29
+    case mirrorReport = 30
+    case mirrorRefresh = 31
+    case importOffsets = 32
+    case endImports = 33
 }
 
 /// The request or the response of a call between servers.
@@ -118,12 +123,14 @@ package struct PeerCaller: Sendable {
     }
 }
 
-/// The calls that a control plane answers, by kind.
-struct PeerHandlers {
+/// The calls that a part of a server answers, by kind.
+package struct PeerHandlers {
     private var handlers: [UInt16: ([UInt8], PeerCaller, @escaping Completion<[UInt8]>) -> Void] =
         [:]
 
-    mutating func add<Call: PeerCall>(
+    package init() {}
+
+    package mutating func add<Call: PeerCall>(
         _ type: Call.Type,
         _ handler:
             @escaping (Call, PeerCaller, @escaping Completion<Call.Response>) throws(Fault) ->
@@ -140,7 +147,7 @@ struct PeerHandlers {
         }
     }
 
-    func answer(
+    package func answer(
         _ kind: UInt16, _ payload: [UInt8], from caller: PeerCaller,
         then completion: @escaping Completion<[UInt8]>
     ) {

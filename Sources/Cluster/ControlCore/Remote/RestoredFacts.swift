@@ -94,7 +94,11 @@ struct RestoredFacts {
                 [0, topic.id.number].contains(committed.topicID)
             else { return nil }
             let end = end(of: topic.id, partition.partition)
-            if committed.offset > end { (committed.offset, committed.leaderEpoch) = (end, -1) }
+            // The terms of the new cluster's controllers begin anew.
+            committed.importRound = min(committed.importRound, 1)
+            if committed.offset > end, !topic.isMirror {
+                (committed.offset, committed.leaderEpoch) = (end, -1)
+            }
             return .offset(group: group, partition, committed)
         case .shareState(let group, let partition, let state?) where isHere(group):
             let end = end(of: TopicID(number: partition.topicID), partition.partition)

@@ -118,7 +118,9 @@ struct SeedBuilder: Sendable {
 
     /// An entry as the new group has it: without the members and the archive of the lost one.
     private static func neutral(_ entry: LogEntry) -> LogEntry {
-        guard entry.kind == .configuration || entry.kind == .state else { return entry }
+        guard entry.kind == .configuration || entry.kind == .state && !entry.isMirrorMark else {
+            return entry
+        }
         return LogEntry(.noOp, term: entry.term, baseOffset: entry.baseOffset)
     }
 

@@ -23,16 +23,24 @@ extension Group {
         let projected = projectedPending(turn)
         let order = transaction == nil ? 0 : projected.nextOrder
         var room = OffsetRoom(self, turn, pending: transaction == nil ? nil : projected)
+        let imports =
+            request.importRound > 0 ? OffsetImport(request.importRound, into: self, turn) : nil
         var records: [GroupRecord] = []
         var errors: [GroupError?] = []
         for entry in request.entries {
+            let verdict = imports?.verdict(on: entry) ?? .take
+            guard verdict == .take else {
+                errors.append(verdict == .inUse ? .groupSubscribedToTopic : nil)
+                continue
+            }
             let error = member?.refusal(of: entry, in: request) ?? room.refusal(of: entry, in: self)
             errors.append(error)
             guard error == nil else { continue }
             let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
-            let committed = CommittedOffset(
+            var committed = CommittedOffset(
                 topicID: entry.topicID, offset: entry.offset, leaderEpoch: entry.leaderEpoch,
                 metadata: entry.metadata, commitTime: now, expireTime: expireTime)
+            committed.importRound = request.importRound
             if let transaction {
                 let offset = PendingOffset(
                     transaction: transaction, order: order, committed: committed)
@@ -114,7 +122,9 @@ extension Group {
     private func refusal(of request: OffsetCommit) -> GroupError? {
         guard isAvailable else { return .coordinatorNotAvailable }
         guard !isShare else { return .groupIDNotFound }
-        if request.generation < 0, membership.emptySince != nil { return nil }
+        if request.importRound > 0 || request.generation < 0 && membership.emptySince != nil {
+            return nil
+        }
         guard
             request.generation >= 0 || !request.memberID.isEmpty || request.instanceID != nil
         else {

@@ -37,6 +37,7 @@ internal import Records
 ///        37    8 time of expiry (ms), -1 if there is none
 ///        45    … text metadata
 ///
+/// imported offset: version 2, the fields of an offset, u64 round
 /// pending offset: the fields of an offset, the transaction as in a begin entry, u64 order
 /// ```
 ///
@@ -47,6 +48,7 @@ extension GroupRecord {
     private static let version: UInt8 = 1
     private static let consumerGroupVersion: UInt8 = 2
     private static let shareGroupVersion: UInt8 = 3
+    private static let importedVersion: UInt8 = 2
 
     /// The version, with room for most keys and offsets behind it.
     private static func begin() -> [UInt8] {
@@ -146,7 +148,9 @@ extension GroupRecord {
             return
         }
         let committed = try value.map { bytes throws(GroupRecordError) in
-            try Self.decode(bytes, "the offset", Self.committed)
+            bytes.first == Self.importedVersion
+                ? try Self.decode(bytes, "the offset", version: Self.importedVersion, Self.imported)
+                : try Self.decode(bytes, "the offset", Self.committed)
         }
         self = .offset(group: group, partition, committed)
     }
@@ -288,7 +292,19 @@ extension GroupRecord {
         bytes.appendBigEndian(committed.commitTime.rawValue)
         bytes.appendBigEndian(committed.expireTime?.rawValue ?? -1)
         bytes.appendText(committed.metadata)
+        guard committed.importRound > 0 else { return bytes }
+        bytes[0] = importedVersion
+        bytes.appendBigEndian(committed.importRound)
         return bytes
+    }
+
+    private static func imported(_ reader: inout ByteReader) throws(ByteReader.Malformed)
+        -> CommittedOffset
+    {
+        var committed = try committed(&reader)
+        committed.importRound = try reader.integer()
+        guard committed.importRound > 0 else { throw ByteReader.Malformed() }
+        return committed
     }
 
     private static func committed(

@@ -84,6 +84,8 @@ package enum HostRequest: Sendable {
     case permitStops([GroupID], on: UInt32)
     /// Upload the committed entries of groups that are led here; repeated until their rows are returned.
     case archive([GroupID], round: UInt64)
+    /// Append to mirrored partitions that are led here, and tell their positions.
+    case mirror([MirrorStep])
 }
 
 /// The response to a ``HostRequest``; those of several hosts add up.
@@ -98,6 +100,7 @@ package struct HostResponse: Sendable {
     package var transfers: [GroupID] = []
     package var permits: [StopPermit] = []
     package var archived: [PointRow] = []
+    package var mirrored: [MirrorPosition] = []
     /// The server's troubles with the bucket, and the bytes that wait for it; with the leaderships.
     package var archiveFailures: [String] = []
     package var uploadBacklog: UInt64 = 0
@@ -114,6 +117,7 @@ package struct HostResponse: Sendable {
         transfers += other.transfers
         permits += other.permits
         archived += other.archived
+        mirrored += other.mirrored
         archiveFailures += other.archiveFailures.filter { !archiveFailures.contains($0) }
         uploadBacklog += other.uploadBacklog
         durableEventsEnd = max(durableEventsEnd, other.durableEventsEnd)

@@ -21,6 +21,8 @@ package final class ReplicaHost {
     package let cleaner: ReplicaCleaner
     /// The uploads and evictions of the replicas' logs; the owner runs its steps.
     package let archiver: ReplicaArchiver
+    /// The appends of mirrors.
+    let mirrors: ReplicaMirrors
     /// The rounds in which coordinators are asked about old transactions.
     package var inquiries = InquirySchedule()
     private let reconciler: GroupReconciler
@@ -51,6 +53,7 @@ package final class ReplicaHost {
         reconciler = GroupReconciler(node, permits: stopPermits, leaderPause: leaderPause)
         cleaner = ReplicaCleaner(node, repairs: repairs, reconciler: reconciler)
         archiver = ReplicaArchiver(node, repairs: repairs)
+        mirrors = ReplicaMirrors(node)
     }
 
     // MARK: Replicas
@@ -59,6 +62,7 @@ package final class ReplicaHost {
     package func add(_ replica: Replica, _ spec: ReplicaSpec, for owner: AnyObject? = nil) {
         node.add(replica, for: owner)
         names[replica.group] = spec.name
+        mirrors.configure(replica.group, spec.topicSettings?.mirror)
         reconciler.add(replica, syncingAlone: spec.syncingAlone, isRelaxed: spec.relaxesReplication)
         noteMembers(of: replica)
         if replica.group == .metadata, node.settings.cluster != 0 { barrier = DiscardBarrier() }
@@ -106,6 +110,7 @@ package final class ReplicaHost {
         reconciler.remove(group)
         cleaner.remove(group)
         archiver.remove(group)
+        mirrors.configure(group, nil)
         endDeparture(of: group)
         if group == .metadata { noteControl(of: nil) }
     }
@@ -113,6 +118,7 @@ package final class ReplicaHost {
     /// Applies a topic's settings to a replica, if it is open.
     package func configure(_ group: GroupID, _ settings: TopicSettings) throws(LogError) {
         guard let replica = node.replica(of: group) else { return }
+        mirrors.configure(group, settings.mirror)
         reconciler.setSyncingAlone(SyncPolicy(settings.durability), of: group)
         try node.configure(replica, settings.logSettings, reconciler.syncing(of: replica))
     }
@@ -162,6 +168,7 @@ package final class ReplicaHost {
             )
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
+        case .mirror(let steps): response.mirrored = steps.compactMap(mirrors.perform)
         case .findDurableEvents:
             response.durableEventsEnd =
                 node.commons.journal.with { journal in
@@ -217,6 +224,7 @@ package final class ReplicaHost {
         repairs.tend()
         stopPermits.tend()
         archiver.tend()
+        mirrors.tend()
         for group in repairs.condemned { reconciler.noteUnsound(group) }
         return reconciler.tend(into: &reports)
     }

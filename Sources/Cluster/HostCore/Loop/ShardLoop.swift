@@ -218,6 +218,7 @@ package final class ShardLoop<Open: ShardReplica> {
     ///
     /// - Returns: The replicas to which something has happened lately.
     package func tend() -> [Open] {
+        host.mirrors.mayWrite = cleans && hasRoom
         let active = host.tend().compactMap { $0.owner as? Open }
         for replica in node.sortedReplicas where replica.log.failure?.isPassing == true {
             guard !replica.isSyncing, node.journalFailure == nil else { continue }
@@ -301,6 +302,7 @@ package final class ShardLoop<Open: ShardReplica> {
         case .request(let request, let reply):
             let response = Result { () throws(Fault) -> HostResponse in
                 guard !isClosed else { throw .stopping }
+                host.mirrors.mayWrite = cleans && hasRoom
                 return try host.respond(to: request)
             }
             outputs.append(.reply { reply(response) })

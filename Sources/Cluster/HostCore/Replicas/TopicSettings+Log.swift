@@ -23,7 +23,9 @@ extension TopicSettings {
         settings.segmentSizeMax = segmentBytes
         settings.segmentAgeMax = segmentMilliseconds
         settings.stampsAppendTime = timestampType == .logAppendTime
-        if cleanupPolicy.deletes {
+        settings.isMirror = mirror.map { $0.phase != .promoted } ?? false
+        settings.followsSource = mirror?.followsSource == true
+        if cleanupPolicy.deletes, !settings.followsSource {
             settings.retentionAge = retentionMilliseconds < 0 ? nil : retentionMilliseconds
             settings.retentionSize = retentionBytes < 0 ? nil : UInt64(retentionBytes)
         }

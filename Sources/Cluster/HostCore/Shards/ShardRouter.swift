@@ -67,6 +67,8 @@ package struct ShardRouter: Sendable {
             (0..<count).map { owner in
                 (owner, .archive(groups.filter { shard(of: $0) == owner }, round: round))
             }
+        case .mirror(let steps):
+            steps.isEmpty ? [(0, request)] : split(steps, by: \.group).map { ($0, .mirror($1)) }
         case .flush, .listReplicas, .listLeaderships, .handOver: (0..<count).map { ($0, request) }
         }
     }

@@ -17,8 +17,8 @@ extension ReplicaNode {
             log.archive == plan.base, plan.segments.isEmpty || log.isTiering
         else { return false }
         let error = call(replica) { replica, outputs in
-            replica.appendControl(into: &outputs) { () throws(LogError) in
-                try log.append(state, now: now.wall)
+            replica.appendEntries(into: &outputs) { () throws(LogError) in
+                [try log.append(state, now: now.wall)]
             }
         }
         schedule(replica)

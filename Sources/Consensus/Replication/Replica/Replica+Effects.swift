@@ -289,7 +289,11 @@ extension Replica {
         of infos: [EntryInfo], from first: LogIndex, for follower: ReplicaID,
         _ outputs: inout [ReplicaOutput]
     ) -> [LogEntry]? {
-        if let cached = cache.entries(from: first, count: infos.count) { return cached }
+        if let cached = cache.entries(from: first, count: infos.count) {
+            // Only a mirror appends entries that compaction has thinned.
+            if log.mirrorMark != nil { announceHorizon(for: cached, to: follower, into: &outputs) }
+            return cached
+        }
         // The core sends the entries again after a heartbeat. A follower without which nothing can be
         // committed must not wait for that.
         guard !crowded.contains(follower.node) || raft.isNeeded(follower) else { return nil }

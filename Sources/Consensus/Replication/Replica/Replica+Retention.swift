@@ -74,9 +74,10 @@ extension Replica {
     /// - Parameter countsAge: Whether segments are removed for their age.
     func expiredEnd(countsAge: Bool) -> Offset? {
         guard !statesStarts || raft.isReady else { return nil }
-        let end = log.expiredEnd(
+        let expired = log.expiredEnd(
             now: now, keepingFrom: firstNeeded(beyond: log.settings.retentionSize),
             countsAge: countsAge)
+        let end = max(expired, log.followedStart)
         return end > log.logStartOffset ? end : nil
     }
 
@@ -109,8 +110,8 @@ extension Replica {
         guard start > log.statedStart, !log.hasPendingStart, mayAppendControl(in: nil),
             !raft.followersAreNone || start > log.logStartOffset
         else { return nil }
-        return appendControl(into: &outputs) { () throws(LogError) in
-            try log.appendStart(start, now: now)
+        return appendEntries(into: &outputs) { () throws(LogError) in
+            [try log.appendStart(start, now: now)]
         }
     }
 
@@ -123,17 +124,22 @@ extension Replica {
         }
     }
 
-    /// Has the log append an entry without records, and replicates it.
+    /// Has the log append entries that no caller waits for, and replicates them.
     ///
     /// - Returns: The error that prevented the write, which was reported.
-    func appendControl(
-        into outputs: inout [ReplicaOutput], _ append: () throws(LogError) -> LogEntry
+    func appendEntries(
+        into outputs: inout [ReplicaOutput], _ append: () throws(LogError) -> [LogEntry]
     ) -> LogError? {
         do throws(LogError) {
-            let entry = try append()
-            if !raft.followersAreNone { cache.add(entry, at: log.lastIndex) }
+            let first = log.nextIndex
+            let entries = try append()
+            if !raft.followersAreNone {
+                for (place, entry) in entries.enumerated() {
+                    cache.add(entry, at: first.advanced(by: place))
+                }
+            }
             outputs.append(.wrote)
-            step(.appended([EntryInfo(term: entry.term, size: entry.size)]), into: &outputs)
+            step(.appended(entries.map { EntryInfo(term: $0.term, size: $0.size) }), into: &outputs)
             if isRelaxed { tellWritten(into: &outputs) }
             return nil
         } catch {

@@ -68,6 +68,8 @@ extension FetchCall {
     private func examineBeyond(_ row: inout FetchRow, at place: Int, as role: PartitionRole) {
         switch (role, row.confirmation) {
         case (.newLeader, _), (.leader, .underWay): break
+        // The consumer has its offset from the source.
+        case (.leader, _) where row.partition?.isMirror == true: break
         case (.follower, _): if isLate { row.errorCode = .offsetNotAvailable }
         case (.leader, .done): row.errorCode = .offsetOutOfRange
         case (.leader, .none):

@@ -102,6 +102,9 @@ extension RequestHandlers {
         _ name: String, in scope: RequestScope
     ) async throws(Fault) -> TopicDescription {
         let admin = try scope.recording(.createTopic()).admin(ofTopic: name, for: .create)
+        guard !broker.isMirrored(name) else {
+            throw Fault(.topicNotFound, "topic \(name) is left to a mirror")
+        }
         do throws(Fault) {
             let topic = try await admin.create(partitionCount: nil, settings: [:])
             logger.info(

@@ -9,6 +9,8 @@ extension KafkaErrorCode {
     /// Temporary faults get codes that clients retry, and never codes that are fatal to a producer.
     init(_ fault: Fault) {
         switch fault.code {
+        case .invalidArgument where fault.mirrorRefusal != nil: self = .policyViolation
+        case .unreachable where fault.mirrorRefusal != nil: self = .notEnoughReplicas
         case .invalidArgument, .invalidUsage, .invalidValue: self = .invalidRequest
         case .topicNotFound, .partitionNotFound: self = .unknownTopicOrPartition
         case .topicExists: self = .topicAlreadyExists

@@ -4,49 +4,20 @@ internal import AccessCore
 internal import Faults
 internal import KafkaProtocol
 
-// Access rules as Kafka's messages have them: a principal is `User:NAME` or `Group:NAME`, everything else
-// a code.
+// Access rules and filters in Kafka's messages.
 
 extension AccessRule {
     /// The principal as Kafka writes it.
     var kafkaPrincipal: String { isForGroup ? principal : Principal.typePrefix + principal }
 
-    /// The principal of a rule for Kafka's text; `nil` for an unknown type.
-    fileprivate static func principal(inKafkaText text: String) -> String? {
-        Principal.namesGroup(text) ? text : text.removingBytes(prefix: Principal.typePrefix)
-    }
-
     /// Reads a rule to be created.
     init(_ creation: CreateAclsRequest.AclCreation) throws(Refusal) {
-        guard let kind = ResourceKind(rawValue: UInt8(clamping: creation.resourceType)) else {
-            throw Refusal(
-                .invalidRequest,
-                "ACLs are not supported for resource type \(creation.resourceType)")
-        }
-        // 3 is literal, 4 prefixed; ANY and MATCH are for filters.
-        guard (3...4).contains(creation.resourcePatternType) else {
-            throw Refusal(
-                .invalidRequest,
-                "the pattern type must be LITERAL or PREFIXED, not \(creation.resourcePatternType)")
-        }
-        guard let operation = Operation(rawValue: UInt8(clamping: creation.operation)) else {
-            throw Refusal(.invalidRequest, "unsupported operation \(creation.operation)")
-        }
-        guard let effect = Effect(rawValue: UInt8(clamping: creation.permissionType)) else {
-            throw Refusal(
-                .invalidRequest,
-                "the permission type must be ALLOW or DENY, not \(creation.permissionType)")
-        }
-        guard let principal = Self.principal(inKafkaText: creation.principal) else {
-            throw Refusal(.invalidRequest, "a principal must have the form User:NAME or Group:NAME")
-        }
-        self.init(
-            effect, principal, operation, on: kind,
-            Pattern(creation.resourceName, isPrefix: creation.resourcePatternType == 4),
-            from: creation.host)
-        isForGroup = Principal.namesGroup(creation.principal)
         do throws(Fault) {
-            try check()
+            try self.init(
+                resourceType: creation.resourceType, name: creation.resourceName,
+                patternType: creation.resourcePatternType, principal: creation.principal,
+                host: creation.host, operation: creation.operation,
+                permissionType: creation.permissionType)
         } catch {
             throw Refusal(error)
         }

@@ -112,6 +112,7 @@ struct Consumption: Sendable {
     ///
     /// - Returns: Whether the partition had any.
     private func send(_ cursor: inout PartitionCursor) async throws -> Bool {
+        if cursor.next > cursor.partition.highWatermark, cursor.partition.isMirror { return false }
         try await usage.pause(scope.caller, .consumedBytes)
         let read = try await ReservedRead(
             cursor.partition, from: cursor.next, bytesMax: bytesMax, isolation: cursor.isolation,

@@ -121,6 +121,16 @@ struct StartPositions: Sendable {
     func cursors(follow: Bool) async throws(Fault) -> [PartitionCursor] {
         var cursors: [PartitionCursor] = []
         for position in positions {
+            // A consumer that has moved from the source may be ahead of the mirror.
+            if case .offset(let offset) = position.query, position.partition.isMirror,
+                offset > position.partition.highWatermark
+            {
+                cursors.append(
+                    PartitionCursor(
+                        message: position.message, partition: position.partition,
+                        isolation: isolation, next: offset, end: follow ? nil : offset))
+                continue
+            }
             let found = try await position.partition.find(position.query, isolation: isolation)
             cursors.append(
                 PartitionCursor(

@@ -139,6 +139,9 @@ public struct GuardedBroker: Sendable {
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }
 
+    /// Whether a mirror would create the topic with a name.
+    package func isMirrored(_ name: String) -> Bool { broker.isMirrored(name) }
+
     /// The servers of the cluster; empty for a server without one.
     public var servers: [ServerDescription] { broker.servers }
 

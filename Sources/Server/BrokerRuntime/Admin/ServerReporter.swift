@@ -9,6 +9,7 @@ internal import Disk
 internal import Faults
 internal import HostCore
 internal import Members
+internal import MirrorCore
 internal import PartitionRuntime
 internal import Records
 internal import Replication
@@ -30,6 +31,7 @@ final class ServerReporter: Sendable {
     private let access: AccessDirectory
     private let groups: GroupCoordinator
     private let shares: ShareService
+    let mirrors: MirrorService
     private let limits: ServerLimits
     /// The server's gossip, and the members that it shows; `nil` where there is none.
     private let gossip: (any ServerGossip)?
@@ -42,7 +44,8 @@ final class ServerReporter: Sendable {
 
     init(
         _ settings: BrokerSettings, queries: PartitionQueries, access: AccessDirectory,
-        groups: GroupCoordinator, shares: ShareService, clients: ClientTable, limits: ServerLimits,
+        groups: GroupCoordinator, shares: ShareService, mirrors: MirrorService,
+        clients: ClientTable, limits: ServerLimits,
         gossip: (any ServerGossip)?,
         members: ServerRegistry?
     ) {
@@ -51,6 +54,7 @@ final class ServerReporter: Sendable {
         self.access = access
         self.groups = groups
         self.shares = shares
+        self.mirrors = mirrors
         self.limits = limits
         self.gossip = gossip
         self.members = members
@@ -150,6 +154,7 @@ final class ServerReporter: Sendable {
         report.deadLetterFailures = Array(
             shares.figures.withLock { $0.failures }.prefix(Self.groupsMax))
         report.bucket = bucketReport(of: replicas)
+        report.mirrorFailures = mirrors.figures.withLock { $0.failures }
         return report
     }
 

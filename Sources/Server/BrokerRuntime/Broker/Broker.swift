@@ -12,6 +12,7 @@ internal import HostCore
 public import Logging
 public import Members
 public import Meters
+package import MirrorCore
 public import PartitionRuntime
 public import Records
 internal import Replication
@@ -65,6 +66,7 @@ public final class Broker: Sendable {
     let consumerProtocol: GroupProtocolGate
     let shareProtocol: GroupProtocolGate
     let shares: ShareService
+    let mirrors: MirrorService
     let patterns: PatternMatcher
     let schemaWorker: SchemaWorker
     let audit: Audit
@@ -116,12 +118,13 @@ public final class Broker: Sendable {
     /// Opens a locked data directory, of a server that may have a bucket.
     ///
     /// - Parameter remote: Closed with the broker.
+    /// - Parameter sources: A link for each source of the settings, also closed with the broker.
     package static func open(
         _ store: ServerStore, settings: BrokerSettings, logger: Logger,
         clock: BrokerClock = .system, link: (any ClusterLink)? = nil,
         gossip: (any ServerGossip)? = nil, members: ServerRegistry? = nil,
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
-        remote: RemoteStorage.Access?
+        remote: RemoteStorage.Access?, sources: [String: any SourceLink] = [:]
     ) throws(Fault) -> Broker {
         let layout: StoreLayout = link == nil ? .standalone : .clustered
         let identity = NodeIdentity(
@@ -154,7 +157,10 @@ public final class Broker: Sendable {
                 catalog: Catalog(view: view, hasPeers: layout.hasPeers),
                 access: AccessDirectory(settings, usage: ClientUsage(clock: clock), logger: logger),
                 groups: groups, peers: peers, logger: logger)
-            return try Broker(parts, settings, controlSettings, gossip: gossip, members: members)
+            let broker = try Broker(
+                parts, settings, controlSettings, gossip: gossip, members: members)
+            broker.startMirrors(of: sources, logger: logger)
+            return broker
         } catch {
             replicas.abandon()
             throw error
@@ -191,6 +197,7 @@ public final class Broker: Sendable {
             parts.replicas, parts.metadata, parts.access, parts.groups
         )
         store = Mutex(parts.store)
+        mirrors = parts.mirrors
         usage = access.usage
         clients = ClientTable(clock: disk.clock)
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
@@ -207,7 +214,7 @@ public final class Broker: Sendable {
         schemaWorker = SchemaWorker(memory)
         reporter = ServerReporter(
             settings, queries: queries, access: access, groups: groups, shares: shares,
-            clients: clients,
+            mirrors: mirrors, clients: clients,
             limits: limits, gossip: gossip, members: members)
         topicAdmin = TopicAdmin(control: control, catalog: catalog)
         accessAdmin = AccessAdmin(
@@ -254,6 +261,7 @@ public final class Broker: Sendable {
     public func close() async {
         guard catalog.close() else { return }
         release()
+        await mirrors.stop()
         await shares.stop()
         await groups.stop()
         control.queue.push(.stop)

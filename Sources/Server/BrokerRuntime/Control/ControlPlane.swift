@@ -48,8 +48,8 @@ final class ControlPlane: Sendable {
 }
 
 /// The result of a request, on its way to the task that waits for it.
-private final class Reply<Value: Sendable>: Sendable {
-    private let waiter = Waiter()
+final class Reply<Value: Sendable>: Sendable {
+    let waiter = Waiter()
     private let stored = Mutex<Value?>(nil)
 
     func deliver(_ result: Result<Value, Fault>) {

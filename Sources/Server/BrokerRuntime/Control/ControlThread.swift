@@ -33,6 +33,7 @@ final class ControlThread: @unchecked Sendable {
         var access: AccessDirectory
         var groups: GroupCoordinator
         var peers: PeerRouter
+        let mirrors = MirrorService()
         var logger: Logger
     }
 
@@ -110,7 +111,9 @@ final class ControlThread: @unchecked Sendable {
         switch output {
         case .view(let change):
             parts.view.apply(change)
-            if case .state(let state) = change { parts.access.follow(state) }
+            guard case .state(let state) = change else { return }
+            parts.access.follow(state)
+            if !state.mirrors.isEmpty { parts.mirrors.wake() }
         case .topicsDeleted(let topics):
             parts.catalog.remove(topics)
             for topic in topics { parts.groups.topicDeleted(topic.id.number) }
@@ -140,7 +143,7 @@ final class ControlThread: @unchecked Sendable {
             parts.peers.link.refuse(lost)
             parts.peers.link.setPeers(peers, lastServer: lastServer)
         case .membership(let membership): parts.store.note(membership)
-        case .log(let notice): log(notice)
+        case .log(let notice): parts.logger.log(notice)
         case .reply(let reply): reply()
         }
     }
@@ -162,7 +165,10 @@ final class ControlThread: @unchecked Sendable {
         }
     }
 
-    private func log(_ notice: ControlNotice) {
+}
+
+extension Logger {
+    func log(_ notice: ControlNotice) {
         let level: Logger.Level =
             switch notice.level {
             case .debug: .debug
@@ -171,7 +177,7 @@ final class ControlThread: @unchecked Sendable {
             case .error: .error
             }
         let fields = notice.fields.map { ($0.key, Logger.MetadataValue.string($0.value)) }
-        parts.logger.log(
+        log(
             level: level, "\(notice.message)", metadata: Logger.Metadata(fields) { $1 })
     }
 }

@@ -41,15 +41,25 @@ final class PeerRouter: Sendable {
         _ type: Call.Type,
         _ handler: @escaping @Sendable (Call) async throws(Fault) -> Call.Response
     ) {
+        register(Call.kind) { payload throws(Fault) in
+            try await handler(Call.request(payload)).encoded
+        }
+    }
+
+    /// Sets the handler of the payloads of a kind of call.
+    func register(
+        _ kind: PeerCallKind,
+        _ handler: @escaping @Sendable ([UInt8]) async throws(Fault) -> [UInt8]
+    ) {
         let erased: Handler = { payload in
             do throws(Fault) {
-                return .success(try await handler(Call.request(payload)).encoded)
+                return .success(try await handler(payload))
             } catch {
                 return .failure(error)
             }
         }
-        let earlier = handlers.withLock { $0.updateValue(erased, forKey: Call.kind.rawValue) }
-        precondition(earlier == nil, "two handlers of \(Call.kind)")
+        let earlier = handlers.withLock { $0.updateValue(erased, forKey: kind.rawValue) }
+        precondition(earlier == nil, "two handlers of \(kind)")
     }
 
     /// Drops the handlers, which retain the parts that retain this router.

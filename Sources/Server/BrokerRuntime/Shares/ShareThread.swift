@@ -36,14 +36,6 @@ final class ShareThread: ShareHost {
         }
     }
 
-    /// A completion on its way back to the thread.
-    ///
-    /// `@unchecked Sendable`: only the thread reads `completion`, which it clears before the call, so other
-    /// threads release nothing of the node while the thread runs.
-    private final class Ticket<Value>: @unchecked Sendable {
-        var completion: ((Value) -> Void)?
-    }
-
     /// The most reminders that wait for one server; the coordinator repeats the others.
     private static let remindersMax = 10_000
 
@@ -195,10 +187,9 @@ final class ShareThread: ShareHost {
     private func returning<Value: Sendable>(_ completion: @escaping (Value) -> Void)
         -> @Sendable (Value) -> Void
     {
-        let ticket = Ticket<Value>()
-        ticket.completion = completion
+        let ticket = CompletionTicket(completion)
         return { [queue = service.queue] value in
-            queue.push(.run { _ in ticket.completion.take()?(value) })
+            queue.push(.run { _ in ticket.complete(value) })
         }
     }
 

@@ -134,6 +134,14 @@ extension GroupCoordinator {
         await list(request, evenWhileLoading: false)
     }
 
+    /// The way to the present coordinator of a log, which refuses requests once its term has ended.
+    package func port(ofPart part: Int)
+        -> (@Sendable (GroupRequest, @escaping @Sendable (GroupResponse) -> Void) -> Void)?
+    {
+        guard let coordinator = coordinator(ofPart: part) else { return nil }
+        return { coordinator.perform($0, then: $1) }
+    }
+
     // MARK: Passing on to coordinators
 
     func list(_ request: ListGroups, evenWhileLoading: Bool) async -> ListGroups.Answer {

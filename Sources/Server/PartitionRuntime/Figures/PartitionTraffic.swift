@@ -49,7 +49,7 @@ package final class PartitionTraffic: Sendable {
     }
 
     /// Adds batches that were appended.
-    func addAppended(_ counts: Counts) {
+    package func addAppended(_ counts: Counts) {
         recordsIn.wrappingAdd(counts.recordsIn, ordering: .relaxed)
         bytesIn.wrappingAdd(counts.bytesIn, ordering: .relaxed)
         batchesIn.wrappingAdd(counts.batchesIn, ordering: .relaxed)

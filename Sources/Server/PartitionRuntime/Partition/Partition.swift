@@ -30,7 +30,7 @@ public final class Partition: Sendable {
     /// The latest offsets that were found to have no record for readers of committed records.
     let invisible = Mutex(Offset.zero..<Offset.zero)
     let published: Mutex<Published>
-    private let limits: Mutex<Limits>
+    private let limits: Mutex<AppendLimits>
     private let firstBatches = Mutex(FirstBatches())
     /// When the records arrived at the replica here; the log thread notes it.
     let arrivals = Mutex(ArrivalTimes())
@@ -100,29 +100,6 @@ public final class Partition: Sendable {
         }
     }
 
-    private struct Limits {
-        var batchSizeMax: Int
-        /// The codec that all batches are compressed with; `nil` keeps the producer's.
-        var codec: CompressionCodec?
-        var policy = TopicSettings.CleanupPolicy.delete
-        /// How far a timestamp may be from the server's time, in milliseconds.
-        var timestampDistanceMax = (before: Int64.max, after: Int64.max)
-        var schemas: (key: SchemaRule?, value: SchemaRule?)
-
-        /// Whether batches that the server builds still need compression.
-        var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
-
-        func rules(at now: @autoclosure () -> Timestamp) -> RecordRules {
-            var rules = RecordRules(
-                requiresKeys: policy.compacts,
-                timestamps: RecordRules.timestamps(
-                    around: now(), before: timestampDistanceMax.before,
-                    after: timestampDistanceMax.after))
-            (rules.keySchema, rules.valueSchema) = schemas
-            return rules
-        }
-    }
-
     /// Called on the log thread with the term in which this node leads the partition, or `nil` once
     /// it does not.
     private let onLeadership: (@Sendable (Partition, Term?) -> Void)?
@@ -137,7 +114,7 @@ public final class Partition: Sendable {
         onLeadership = group.topic == GroupsTopic.id ? shard.hooks.leadership : nil
         inbox = Mutex(Inbox(within: shard.disk.queues))
         published = Mutex(Published())
-        limits = Mutex(Limits(batchSizeMax: batchSizeMax))
+        limits = Mutex(AppendLimits(batchSizeMax: batchSizeMax))
     }
 
     /// `topic-number`, for messages.
@@ -156,9 +133,10 @@ public final class Partition: Sendable {
         }
         let schemas = (rule(.key, settings.keySchemas), rule(.value, settings.valueSchemas))
         limits.withLock {
-            $0 = Limits(
+            $0 = AppendLimits(
                 batchSizeMax: settings.messageBytesMax, codec: settings.codec,
-                policy: settings.cleanupPolicy, schemas: schemas)
+                policy: settings.cleanupPolicy, schemas: schemas,
+                mirrorPhase: settings.mirror?.phase)
             guard settings.timestampType == .createTime else { return }
             $0.timestampDistanceMax = (settings.timestampBeforeMax, settings.timestampAfterMax)
         }
@@ -171,6 +149,9 @@ public final class Partition: Sendable {
             .invalidArgument, "records of \(name) cannot be deleted: its cleanup.policy is compact",
             hint: "Produce a tombstone for each key, or set cleanup.policy to compact,delete.")
     }
+
+    /// Whether the partition copies another one, which may be ahead: readers wait beyond its end.
+    package var isMirror: Bool { limits.withLock { $0.mirrorPhase?.refusal != nil } }
 
     /// The offset of the first record in the log.
     public var logStartOffset: Offset {
@@ -326,6 +307,7 @@ public final class Partition: Sendable {
     {
         if case .marker = part { return batch }
         let limits = limits.withLock { $0 }
+        if let phase = limits.mirrorPhase { try checkPromotion(phase, for: batch) }
         let rules = limits.rules(at: disk.clock.now)
         // Batches that the server built are well-formed.
         if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
@@ -350,6 +332,16 @@ public final class Partition: Sendable {
             try keepOrder(of: batch, after: outcome)
         }
         return try outcome.get()
+    }
+
+    /// Refuses a batch until the topic is promoted, and then while it would overtake a refused one.
+    private func checkPromotion(_ phase: MirroredTopic.Phase, for batch: BatchBuffer) throws(Fault)
+    {
+        let outcome =
+            phase.refusal.map { .failure(Fault($0, topic: topic)) }
+            ?? Result<_, Fault>.success(batch)
+        if batch.count >= BatchHeader.size { try keepOrder(of: batch, after: outcome) }
+        _ = try outcome.get()
     }
 
     /// Refuses a batch whose producer has yet to repeat an earlier one.
@@ -392,6 +384,7 @@ public final class Partition: Sendable {
         if record.timestamp == .none { record.timestamp = disk.clock.now }
         let size = record.encodedSizeMax
         let limits = limits.withLock { $0 }
+        if let refusal = limits.mirrorPhase?.refusal { throw Fault(refusal, topic: topic) }
         let batchSizeMax = limits.batchSizeMax
         guard size + BatchHeader.size <= batchSizeMax else {
             throw Fault(
@@ -679,19 +672,5 @@ extension Record {
             size += 10 + header.name.utf8.count + (header.value?.count ?? 0)
         }
         return size
-    }
-}
-
-extension TopicSettings {
-    /// The codec that batches are compressed with; `nil` keeps the producer's.
-    var codec: CompressionCodec? {
-        switch compression {
-        case .producer: nil
-        case .uncompressed: CompressionCodec.none
-        case .gzip: .gzip
-        case .snappy: .snappy
-        case .lz4: .lz4
-        case .zstd: .zstd
-        }
     }
 }

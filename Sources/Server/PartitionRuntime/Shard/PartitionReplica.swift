@@ -219,7 +219,9 @@ final class PartitionReplica: ShardReplica {
                     parkedBytes += entry.buffer.count
                     continue
                 }
-                let fault = Fault(error, of: partition.name)
+                let fault =
+                    log.isMirroring
+                    ? Fault(.promoting, topic: partition.topic) : Fault(error, of: partition.name)
                 guard fault.code == .outOfOrderSequence else {
                     entry.reply.complete(.failure(fault))
                     continue

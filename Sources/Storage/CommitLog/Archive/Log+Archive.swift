@@ -47,23 +47,14 @@ extension Log {
         settings.archive.mode == .uploading && settings.compaction == nil
     }
 
-    /// The states for a follower that restarts its log where the files of this one begin.
+    /// The payload of the committed state, for a follower that restarts its log where these files begin.
     ///
     /// The entry that has permitted an eviction comes later, and without it the follower would take its
     /// local start for the log start.
-    package var snapshotStates: [[UInt8]] {
-        guard var state = archive else { return [] }
+    var committedArchiveState: [UInt8]? {
+        guard var state = archive else { return nil }
         state.start = logStartOffset
-        return [state.clipped(to: LogPosition(index: firstIndex, offset: startOffset)).payload]
-    }
-
-    /// Whether the states of a snapshot fit the position after it.
-    package static func areValid(states: [[UInt8]], at position: LogPosition) -> Bool {
-        states.count <= StateEntry.Tag.allCases.count
-            && states.allSatisfy { payload in
-                StateEntry.isValid(payload, at: position.offset)
-                    && ArchiveState(payload: payload).map { $0.tailEnd <= position } ?? true
-            }
+        return state.clipped(to: LogPosition(index: firstIndex, offset: startOffset)).payload
     }
 
     /// Appends the next state of the archive, which the next sync covers under any durability.
@@ -77,20 +68,6 @@ extension Log {
         let entry = LogEntry(.state, term: term, baseOffset: nextOffset, payload: state.payload)
         try append(replicated: [entry], now: now)
         return entry
-    }
-
-    /// Records a state that was appended.
-    func noteState(_ payload: [UInt8], at index: LogIndex) {
-        termHistory.noteState(StateEntry(index: index, payload: payload))
-        resumeArchive()
-        checkpointIsDue = true
-    }
-
-    /// Decodes the states of the term history, after that has changed.
-    func resumeArchive() {
-        archiveEntries = termHistory.states.compactMap { entry in
-            ArchiveState(payload: entry.payload).map { ArchiveEntry(index: entry.index, state: $0) }
-        }
     }
 
     // MARK: Sizes

@@ -77,12 +77,13 @@ extension Log {
             clock = now
         }
         expireProducers()
+        let isMirroring = isMirroring
         var run = FrameBatch(log: self)
         defer { extendLifetime(batches) }
         for (place, batch) in batches.enumerated() {
             var header = unsafe BatchHeader(reading: batch.bytes)
             var begun: TransactionIdentity?
-            if header.producerID >= 0 {
+            if header.producerID >= 0 || isMirroring {
                 switch admission(of: batch, header, as: roles.isEmpty ? nil : roles[place]) {
                 case .append: break
                 case .begin(let transaction): begun = transaction

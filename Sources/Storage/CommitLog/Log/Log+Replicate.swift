@@ -58,13 +58,20 @@ extension Log {
         expireProducers()
         var run = FrameBatch(log: self)
         run.add(entries)
+        // A failed write reverts the batches, but not a mark that forgets the producers.
+        let before = entries.contains(where: \.isMirrorMark) ? producers : nil
         var index = nextIndex
         for entry in entries {
             noteProducer(of: entry, at: index)
             index = index.advanced(by: entry.span)
         }
         index = nextIndex
-        try write(run)
+        do throws(LogError) {
+            try write(run)
+        } catch {
+            if let before { producers = before }
+            throw error
+        }
         for entry in entries {
             switch entry.kind {
             case .configuration: termHistory.noteConfiguration(entry.payload.array, at: index)

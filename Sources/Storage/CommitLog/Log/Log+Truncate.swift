@@ -51,14 +51,16 @@ extension Log {
         nextOffset = cut.offset
         let wasDamaged = awaitsRewrite
         regions.removeAll { $0.first > index }
-        if transactions.truncate(after: index) { changesProducers = true }
+        if transactions.truncate(after: index) || mirrorEntry?.index ?? .zero > index {
+            changesProducers = true
+        }
         noteDamages()
         noteTruncation()
         // By this checkpoint a start tells the store from a copy with the removed entries.
         checkpointIsDue = true
         do throws(LogError) {
             if termHistory.truncate(after: index) { termHistory = try recoverTermHistory() }
-            resumeArchive()
+            resumeStates()
             if changesProducers { try recoverProducers(withTransactions: false) }
             if wasDamaged { settleTransactions() }
         } catch {

@@ -58,6 +58,10 @@ public final class Log {
     package internal(set) var localStart: Offset
     /// The last two entries with the state of the archive, ascending.
     var archiveEntries: [ArchiveEntry] = []
+    /// The last entry with the mark of a mirror.
+    var mirrorEntry: (index: LogIndex, mark: MirrorMark)?
+    /// The log start offset of the mirrored partition, as far as this leader knows it.
+    package var sourceStart = Offset.zero
     /// The offset after the last committed record.
     public internal(set) var highWatermark: Offset
     /// The last committed entry; maintained only for a replica's log.
@@ -262,7 +266,7 @@ public final class Log {
         let cleaned = closed.last(where: \.isCleaned)?.header.cleaned?.nextIndex ?? firstIndex
         let known = max(min(max(hint, cleaned.previous), lastIndex), try lastIndexBelowLogStart())
         (commitIndex, highWatermark) = try boundary(at: max(firstIndex.previous, known))
-        resumeArchive()
+        resumeStates()
         if state == .open { resumeStarts() }
     }
 

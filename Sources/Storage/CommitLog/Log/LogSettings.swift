@@ -37,6 +37,12 @@ public struct LogSettings: Sendable, Equatable {
     package var compaction: CompactionSettings?
     /// The use of object storage, which only a replica's log has.
     package var archive = ArchiveSettings()
+
+    /// Whether the log copies a partition of another cluster, even before it has a mark.
+    package var isMirror = false
+
+    /// Whether the log start offset follows that of the mirrored partition.
+    package var followsSource = false
     /// Whether the log replaces the records' timestamps with the time of the append.
     public var stampsAppendTime = false
     /// The number of bytes between index entries: 1 KiB to 1 MiB.

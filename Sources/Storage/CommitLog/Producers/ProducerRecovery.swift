@@ -162,6 +162,7 @@ struct ProducerRecovery {
                 }
                 noteLoss(before: frame.index, frame.baseOffset, tables.transactions)
                 (index, offset) = (frame.nextIndex, frame.endOffset)
+                if frame.kind == .state { try Self.note(state: frame, of: walk, in: &tables) }
                 let header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
                 if try !Self.note(frame, header, of: walk, in: &tables.transactions, &lost) {
                     try noteDamage(in: segment, at: walk.position, tables.transactions)
@@ -195,6 +196,17 @@ struct ProducerRecovery {
             Damage(
                 offsets: 0..<0, path: segment.store.path, position: position,
                 reason: "a transaction marker may be damaged"))
+    }
+
+    /// Forgets the producers of a mirror's source, if the state says so.
+    private static func note(
+        state frame: FrameHeader, of walk: EnvelopeWalk, in tables: inout Tables
+    ) throws(LogError) {
+        guard try walk.payload(of: frame).flatMap(MirrorMark.init)?.forgetsProducers == true else {
+            return
+        }
+        tables.producers = ProducerTable(limits: tables.producers.limits)
+        tables.transactions.abortAll(at: frame.index, frame.baseOffset)
     }
 
     /// Notes an entry's part in a transaction; returns `false` for a damaged `begin` entry or marker.

@@ -139,7 +139,7 @@ extension Log {
         }
         guard !region.isLate, !awaitsRewrite else { return }
         termHistory = try recoverTermHistory()
-        resumeArchive()
+        resumeStates()
         resumeStarts()
         try recoverProducers(withTransactions: true)
         checkpointIsDue = true

@@ -87,7 +87,7 @@ extension Log {
         state = .open
         forgetClosedSize()
         termHistory = content.termHistory
-        resumeArchive()
+        resumeStates()
         termHistoryFile = nil
         let checksum = termHistoryChecksum()
         termHistoryFile?.isWritten = true

@@ -16,6 +16,7 @@ struct StateEntry: Sendable, Equatable {
     /// The features that have a state.
     enum Tag: UInt8, CaseIterable {
         case archive = 1
+        case mirror
     }
 
     static let sizes = 17...256
@@ -39,6 +40,7 @@ struct StateEntry: Sendable, Equatable {
         switch payload.first.flatMap(Tag.init) {
         case .archive:
             ArchiveState(payload: payload).map { max($0.start, $0.tailEnd.offset) <= end } ?? false
+        case .mirror: MirrorMark(payload: payload) != nil
         case nil: false
         }
     }

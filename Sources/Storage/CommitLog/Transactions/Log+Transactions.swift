@@ -16,9 +16,9 @@ extension Log {
         return min(highWatermark, max(logStartOffset, first))
     }
 
-    /// The transactions without a marker, the earliest first.
+    /// The transactions without a marker, the earliest first; none of a mirror, whose source decides them.
     package var openTransactions: [TransactionIdentity] {
-        transactions.entries.filter { $0.end == nil }.map(\.transaction)
+        isMirroring ? [] : transactions.entries.filter { $0.end == nil }.map(\.transaction)
     }
 
     /// The producers that the log knows, starting with the one that has been idle the longest.
@@ -54,10 +54,15 @@ extension Log {
         case refused(ProducerError)
     }
 
-    /// Checks a batch with a producer id against the log's producers and transactions.
+    /// Checks a batch with a producer id, or any batch for a mirror, against the log's producers and transactions.
     func admission(of batch: BatchBuffer, _ header: BatchHeader, as role: TransactionRole?)
         -> Admission
     {
+        guard !isMirroring else {
+            // A marker would take an offset of the source, and the open transactions are the source's.
+            if case .end = role { return .confirm }
+            return .refused(.earlierTransactionOpen)
+        }
         let open = transactions.openEntry(of: header.producerID)?.transaction
         if case .end(let ticket) = role {
             guard open?.ticket == .unknown else {
@@ -103,7 +108,7 @@ extension Log {
         return .begin(TransactionIdentity(id: id, producer: header.producer, ticket: grant.ticket))
     }
 
-    /// Records a batch or a `begin` entry that is about to be written.
+    /// Records a batch, a `begin` entry or a mark that is about to be written.
     func noteProducer(of entry: LogEntry, at index: LogIndex) {
         if entry.kind == .batch {
             unsafe noteProducer(of: entry.payload.bytes, at: index, entry.baseOffset)
@@ -112,6 +117,9 @@ extension Log {
                 preconditionFailure("entry \(index) was not checked")
             }
             transactions.begin(transaction, at: index, entry.baseOffset)
+        } else if entry.mirrorMark?.forgetsProducers == true {
+            producers = ProducerTable(limits: producers.limits)
+            transactions.abortAll(at: index, entry.baseOffset)
         }
     }
 

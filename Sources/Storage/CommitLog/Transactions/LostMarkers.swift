@@ -46,7 +46,10 @@ struct LostMarkers {
     mutating func note(
         _ frame: FrameHeader, of producerID: Int64, isMarker: Bool, in table: inout TransactionTable
     ) {
-        if let count = lostCounts.removeValue(forKey: producerID), count > 1 || frame.kind == .begin
+        // The transactions of a mirror have no `begin` entries.
+        if let count = lostCounts.removeValue(forKey: producerID),
+            count > 1 || frame.kind == .begin
+                || table.openEntry(of: producerID)?.transaction.ticket == .unknown
         {
             abort(producerID, at: frame.index, frame.baseOffset, in: &table)
         }

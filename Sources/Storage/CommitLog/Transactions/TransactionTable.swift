@@ -80,6 +80,13 @@ struct TransactionTable: Sendable, Equatable {
         ended.append(index)
     }
 
+    /// Aborts the open transactions without markers.
+    mutating func abortAll(at index: LogIndex, _ offset: Offset) {
+        for entry in entries where entry.end == nil {
+            end(entry.transaction.producer.id, End(index: index, offset: offset, outcome: .abort))
+        }
+    }
+
     /// Notes a whole batch of the log, which may be part of a transaction or its marker.
     mutating func note(batch: UnsafeRawBufferPointer, at index: LogIndex, _ offset: Offset) {
         let header = unsafe BatchHeader(reading: batch)

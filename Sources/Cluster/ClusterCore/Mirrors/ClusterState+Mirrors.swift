@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+package import Faults
+
+// Decisions on mirrors. Each change is complete, or throws and leaves the state as it was.
+extension ClusterState {
+    /// The mirror with a name.
+    package func mirror(_ name: String) throws(Fault) -> Mirror {
+        mirrors[try place(ofMirror: name)]
+    }
+
+    private func place(ofMirror name: String) throws(Fault) -> Int {
+        guard let place = mirrors.firstIndex(where: { $0.name == name }) else {
+            throw Fault(
+                .invalidArgument, "mirror \(TopicName.quoted(name)) does not exist",
+                hint: "cordwood mirror status lists the mirrors.")
+        }
+        return place
+    }
+
+    mutating func decide(_ change: MirrorChange) throws(Fault) {
+        switch change.action {
+        case .add(let mirror, let gap): try add(mirror, producerIDGap: gap)
+        case .setPaused(let name, let isPaused):
+            mirrors[try place(ofMirror: name)].isPaused = isPaused
+        case .remove(let name): try removeMirror(name)
+        case .create(let mirrored, let creation):
+            guard case .create(_, let name, _, _) = creation,
+                try !mirror(mirrored.source).isPaused,
+                try mirror(mirrored.source).covers(topic: name)
+            else { throw Self.changed }
+            try Topic.check(mirrored.settings)
+            _ = try decide(creation)
+            topics[position(of: name)].mirror = MirroredTopic(
+                source: mirrored.source, sourceID: mirrored.sourceID,
+                settings: [TopicOverride]().merged(set: mirrored.settings))
+        case .copy(let id, let settings):
+            try Topic.check(settings)
+            topics[try place(of: id, in: .copying)].mirror?.settings = [TopicOverride]().merged(
+                set: settings)
+        case .stop(let id, let stop): try add(stop, to: id)
+        case .accept(let id, let time):
+            let place = try place(of: id, in: .copying)
+            for (number, stop) in (topics[place].mirror?.stops ?? []).enumerated()
+            where stop.holds && stop.isAcceptable {
+                topics[place].mirror?.stops[number].acceptTime = max(0, time)
+            }
+        case .promote(let id, let promotion):
+            let place = try place(of: id, in: .copying, partitionCount: promotion.sourceEnds.count)
+            topics[place].mirror?.phase = .promoting
+            topics[place].mirror?.promotion = promotion
+        case .seal(let id, let floors):
+            let place = try place(of: id, in: .promoting, partitionCount: floors.count)
+            topics[place].mirror?.phase = .sealing
+            topics[place].mirror?.floors = floors
+        case .finish(let id): finishPromotion(at: try place(of: id, in: .sealing))
+        }
+    }
+
+    private static let changed = Fault(.invalidArgument, "the mirror has changed meanwhile")
+
+    private func place(of id: TopicID, in phase: MirroredTopic.Phase, partitionCount: Int? = nil)
+        throws(Fault) -> Int
+    {
+        guard let place = topics.firstIndex(where: { $0.id == id }),
+            topics[place].mirror?.phase == phase,
+            partitionCount ?? topics[place].partitionCount == topics[place].partitionCount
+        else { throw Self.changed }
+        return place
+    }
+
+    /// Throws unless a mirror can be added, or replace the patterns of the one with its name.
+    package func check(adding mirror: Mirror) throws(Fault) {
+        try mirror.check()
+        guard !isImporting else { throw Self.importing }
+        guard let known = mirrors.first(where: { $0.name == mirror.name }) else {
+            guard mirrors.count >= Mirror.countMax else { return }
+            throw Fault(.invalidArgument, "a cluster can have \(Mirror.countMax) mirrors")
+        }
+        guard known.clusterID != mirror.clusterID else { return }
+        throw Fault(
+            .invalidArgument,
+            "mirror \(known.name) copies cluster \(TopicName.quoted(known.clusterID)), but its source "
+                + "is now \(TopicName.quoted(mirror.clusterID))",
+            hint: "Correct the source's bootstrap setting, or remove the mirror first.")
+    }
+
+    /// Both clusters count producer ids from 0, and a producer may come here with one of the source.
+    private mutating func add(_ mirror: Mirror, producerIDGap gap: Int64) throws(Fault) {
+        try check(adding: mirror)
+        if let place = mirrors.firstIndex(where: { $0.name == mirror.name }) {
+            (mirrors[place].topics, mirrors[place].groups) = (mirror.topics, mirror.groups)
+            return
+        }
+        let (end, isOver) = producerIDsEnd.addingReportingOverflow(max(0, gap))
+        guard !isOver else { throw Fault(.internalError, "producer ids are exhausted") }
+        (producerIDsEnd, producerIDsStart) = (end, end)
+        mirrors.insert(mirror, at: mirrors.partitionPoint { $0.name < mirror.name })
+    }
+
+    /// Throws unless a mirror exists, and all its topics are promoted.
+    package func check(removing name: String) throws(Fault) {
+        _ = try mirror(name)
+        if let topic = topics.first(where: { $0.mirror?.source == name && $0.isMirror }) {
+            throw Fault(
+                .invalidArgument, "topic \(topic.name) of mirror \(name) is not promoted",
+                hint: "Promote the topics, or delete them with --delete-topics.")
+        }
+    }
+
+    private mutating func removeMirror(_ name: String) throws(Fault) {
+        try check(removing: name)
+        mirrors.removeAll { $0.name == name }
+        for place in topics.indices where topics[place].mirror?.source == name {
+            topics[place].mirror = nil
+        }
+    }
+
+    private mutating func add(_ stop: MirrorStop, to id: TopicID) throws(Fault) {
+        let place = try place(of: id, in: .copying)
+        guard var mirrored = topics[place].mirror,
+            stop.partition ?? 0 < topics[place].partitionCount
+        else { throw Self.changed }
+        if let partition = stop.partition {
+            guard mirrored.stop(of: Int(partition))?.kind != .diverged else { return }
+            mirrored.stops.removeAll { $0.partition == partition }
+            mirrored.stops.insert(
+                stop, at: mirrored.stops.partitionPoint { $0.partition ?? 0 < partition })
+        } else {
+            mirrored.stops = [stop]
+        }
+        topics[place].mirror = mirrored
+    }
+
+    private mutating func finishPromotion(at place: Int) {
+        guard var mirrored = topics[place].mirror else { return }
+        let room = Topic.overridesMax - topics[place].overrides.count
+        topics[place].overrides = Array(mirrored.settings.prefix(room)).merged(
+            set: topics[place].overrides)
+        (mirrored.phase, mirrored.settings, mirrored.stops, mirrored.floors) = (
+            .promoted, [], [], []
+        )
+        topics[place].mirror = mirrored
+    }
+
+    var mirrorsFlaw: String? {
+        guard mirrors.map(\.name).isAscending, (0...producerIDsEnd).contains(producerIDsStart)
+        else {
+            return "mirrors are sorted by name, and have left out reserved producer ids"
+        }
+        for topic in topics {
+            guard let mirrored = topic.mirror else { continue }
+            guard mirrors.contains(where: { $0.name == mirrored.source }),
+                mirrored.phase != .sealing || mirrored.floors.count == topic.partitionCount,
+                mirrored.phase != .promoting
+                    || mirrored.promotion?.sourceEnds.count == topic.partitionCount
+            else { return "\(topic.name) has a mirror, which promotes all of its partitions" }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// The reason why a partition copies no more records until an operator decides.
+package struct MirrorStop: Sendable, Equatable {
+    package enum Kind: UInt8, Sendable {
+        /// The source no longer has the history that was copied.
+        case diverged
+        /// The source may have purged tombstones or markers that were not copied.
+        case stale
+        /// The source has deleted records that were not copied.
+        case overtaken
+    }
+
+    /// `nil` for all partitions.
+    package var partition: UInt32?
+    package var kind: Kind
+    /// The partition's end.
+    package var offset: Int64
+    package var hasOpenTransaction: Bool
+    package var reason: String
+    /// When an operator has accepted the loss, in milliseconds since 1970.
+    package internal(set) var acceptTime: Int64?
+
+    package init(
+        _ kind: Kind, of partition: UInt32?, at offset: Int64 = 0, hasOpenTransaction: Bool = false,
+        _ reason: String
+    ) {
+        (self.kind, self.partition, self.offset) = (kind, partition, offset)
+        (self.hasOpenTransaction, self.reason) = (hasOpenTransaction, reason.shortened)
+    }
+
+    /// Whether the partition still waits for an operator.
+    package var holds: Bool { acceptTime == nil }
+
+    /// Whether the partition can continue: after a gap, a later marker would decide an open transaction.
+    package var isAcceptable: Bool { kind != .diverged && !hasOpenTransaction }
+}
+
+extension MirrorStop {
+    /// Reads an i32 partition or -1, u8 kind, i64 offset, u8 1 for an open transaction, a text reason,
+    /// and the i64 time of the acceptance or -1.
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        partition = UInt32(exactly: try reader.integer(Int32.self))
+        guard let kind = Kind(rawValue: try reader.integer()) else { throw ByteReader.Malformed() }
+        (self.kind, offset) = (kind, try reader.integer())
+        (hasOpenTransaction, reason) = (try reader.flag(), try reader.text())
+        let time = try reader.integer(Int64.self)
+        acceptTime = time < 0 ? nil : time
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.appendBigEndian(partition ?? .max)
+        bytes.append(kind.rawValue)
+        bytes.appendBigEndian(offset)
+        bytes.append(hasOpenTransaction ? 1 : 0)
+        bytes.appendText(reason)
+        bytes.appendBigEndian(acceptTime ?? -1)
+    }
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ControlCore
+internal import Faults
+
+/// Runs an operation for all elements, 64 at a time, and continues with the results in their order.
+func gather<Element, Value>(
+    _ elements: [Element], run operation: @escaping (Element, @escaping Completion<Value>) -> Void,
+    then resume: @escaping ([Result<Value, Fault>]) -> Void
+) {
+    guard !elements.isEmpty else { return resume([]) }
+    var results = [Result<Value, Fault>?](repeating: nil, count: elements.count)
+    var (next, openCount) = (0, elements.count)
+    func begin() {
+        guard next < elements.count else { return }
+        let place = next
+        next += 1
+        operation(elements[place]) { result in
+            (results[place], openCount) = (result, openCount - 1)
+            if openCount == 0 { resume(results.compactMap(\.self)) } else { begin() }
+        }
+    }
+    for _ in 0..<64 { begin() }
+}
+
+/// The values of results, or the first error.
+func values<Value>(of results: [Result<Value, Fault>]) -> Result<[Value], Fault> {
+    Result { () throws(Fault) in try results.map { result throws(Fault) in try result.get() } }
+}
+
+extension Result {
+    var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
+    var value: Success? { if case .success(let value) = self { value } else { nil } }
+}

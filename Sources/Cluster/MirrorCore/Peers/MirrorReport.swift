@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import ControlCore
+internal import HostCore
+internal import Records
+internal import Replication
+
+/// Asks a server about the mirrored partitions that it leads: a list of topic ids, or none for all.
+struct MirrorReportCall: PeerCall {
+    typealias Response = MirrorReport
+
+    static let kind = PeerCallKind.mirrorReport
+    static let timeout = Duration.seconds(2)
+
+    var topics: [TopicID]
+}
+
+extension MirrorReportCall {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { topics = try reader.topicIDs() }
+    func append(to bytes: inout [UInt8]) { bytes.appendList(topics) { $1.appendID($0) } }
+}
+
+/// A server's knowledge of mirrors.
+///
+/// ```
+/// list of rows   topic id, u32 partition, u64 term, list of i64: log start, last stable offset, high
+///                watermark, first and end of the missed offsets, and the source's end if it is known;
+///                i64 lag (ms), u8 1 if sealed, text failure
+/// list of notes  u8 kind, text mirror, text topic, text, i64 number
+/// ```
+struct MirrorReport: PeerPayload {
+    struct Row: Sendable {
+        var group: GroupID
+        var term: Term
+        var start, lastStableOffset, end: Int64
+        var missed: Range<Int64>
+        var sourceEnd: Int64?
+        var lag: Int64
+        var isSealed: Bool
+        var failure: String
+    }
+
+    /// A fact that the controller knows.
+    struct Note: Sendable {
+        enum Kind: UInt8 {
+            case failure
+            /// The reason why a topic of the source is not copied.
+            case skipped
+            case refusedSetting
+            /// The number of offsets that a promoted topic has gained at the source.
+            case surplus
+            /// The milliseconds since the last complete import began.
+            case importAge
+            case groupCount
+        }
+
+        var kind: Kind
+        var mirror: String
+        var topic = ""
+        var text = ""
+        var number: Int64 = 0
+    }
+
+    var rows: [Row] = []
+    var notes: [Note] = []
+}
+
+extension MirrorReport {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
+        rows = try reader.list { reader throws(ByteReader.Malformed) in
+            let group = GroupID(
+                topic: try reader.topicID(), partition: Int(try reader.integer(UInt32.self)))
+            let (term, offsets) = (Term(try reader.integer(UInt64.self)), try reader.offsets())
+            guard offsets.count >= 5, offsets[3] <= offsets[4] else { throw ByteReader.Malformed() }
+            return Row(
+                group: group, term: term, start: offsets[0], lastStableOffset: offsets[1],
+                end: offsets[2],
+                missed: offsets[3]..<offsets[4], sourceEnd: offsets.dropFirst(5).first,
+                lag: try reader.integer(),
+                isSealed: try reader.flag(), failure: try reader.text())
+        }
+        notes = try reader.list { reader throws(ByteReader.Malformed) in
+            // A later release may know other kinds.
+            let kind = Note.Kind(rawValue: try reader.integer())
+            let (mirror, topic, text) = (try reader.text(), try reader.text(), try reader.text())
+            let number = try reader.integer(Int64.self)
+            return kind.map {
+                Note(kind: $0, mirror: mirror, topic: topic, text: text, number: number)
+            }
+        }.compactMap(\.self)
+    }
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.appendList(rows) { row, bytes in
+            bytes.appendID(row.group.topic)
+            bytes.appendBigEndian(row.group.partition)
+            bytes.appendBigEndian(row.term.rawValue)
+            let offsets = [
+                row.start, row.lastStableOffset, row.end, row.missed.lowerBound,
+                row.missed.upperBound,
+            ]
+            bytes.appendList(offsets + (row.sourceEnd.map { [$0] } ?? [])) {
+                $1.appendBigEndian(min($0, MirroredTopic.offsetMax))
+            }
+            bytes.appendBigEndian(row.lag)
+            bytes.append(row.isSealed ? 1 : 0)
+            bytes.appendText(row.failure.shortened)
+        }
+        bytes.appendList(notes) { note, bytes in
+            bytes.append(note.kind.rawValue)
+            for text in [note.mirror, note.topic, note.text] { bytes.appendText(text.shortened) }
+            bytes.appendBigEndian(note.number)
+        }
+    }
+}
+
+/// The reports of all servers that respond.
+struct ClusterReport {
+    /// The row of each partition's latest leader, and that server.
+    private(set) var rows: [GroupID: (server: UInt32, row: MirrorReport.Row)] = [:]
+    private(set) var notes: [MirrorReport.Note] = []
+
+    /// Asks all servers about some topics, or all.
+    static func read(
+        of topics: [TopicID], in context: MirrorContext,
+        then resume: @escaping (ClusterReport) -> Void
+    ) {
+        let servers = context.servers
+        gather(servers) {
+            context.call($0, MirrorReportCall(topics: topics), then: $1)
+        } then: { results in
+            var all = ClusterReport()
+            for (server, result) in zip(servers, results) {
+                for row in result.value?.rows ?? []
+                where row.term >= all.rows[row.group]?.row.term ?? .zero {
+                    all.rows[row.group] = (server, row)
+                }
+                if server == context.host.leader(of: .metadata)?.server {
+                    all.notes = result.value?.notes ?? []
+                }
+            }
+            resume(all)
+        }
+    }
+
+    /// The row of each partition of a topic; `nil` for one without a leader that responds.
+    func rows(of topic: ClusterState.Topic) -> [MirrorReport.Row?] {
+        (0..<topic.partitionCount).map { rows[GroupID(topic: topic.id, partition: $0)]?.row }
+    }
+}

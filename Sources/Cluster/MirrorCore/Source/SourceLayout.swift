@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import Faults
+internal import GroupCore
+internal import KafkaProtocol
+
+/// The brokers and topics of a source, from a Metadata response.
+struct SourceLayout {
+    struct Leader: Equatable {
+        var address: SourceAddress
+        var epoch: Int32
+    }
+
+    struct Topic {
+        var name: String
+        /// 0 before Kafka 2.8.
+        var id: UInt128
+        var error: KafkaErrorCode
+        /// By partition; `nil` for one without a leader.
+        var leaders: [Leader?]
+        /// Whether the source says that the mirror's principal must not read the topic.
+        var isUnreadable: Bool
+    }
+
+    /// The most brokers that are used, which bounds the connections.
+    private static let brokersMax = 1024
+
+    let clusterID: String
+    /// The broker that has sent the layout; `nil` for one of the bootstrap servers.
+    let responder: SourceAddress?
+    /// Ascending.
+    let brokers: [SourceAddress]
+    /// Those with a valid name, ascending.
+    let topics: [Topic]
+
+    init(_ response: MetadataResponse, from responder: SourceAddress?) {
+        self.responder = responder
+        var addresses: [Int32: SourceAddress] = [:]
+        for broker in response.brokers.prefix(Self.brokersMax) {
+            let isPrintable = broker.host.utf8.allSatisfy { (0x21...0x7e).contains($0) }
+            guard (1...65_535).contains(broker.port), (1...255).contains(broker.host.utf8.count),
+                isPrintable
+            else { continue }
+            addresses[broker.nodeId] = SourceAddress(host: broker.host, port: Int(broker.port))
+        }
+        clusterID = response.clusterId ?? ""
+        brokers = Set(addresses.values).sorted()
+        var names: Set<String> = []
+        topics = response.topics.compactMap { row in
+            guard let name = row.name, (try? TopicName.check(name)) != nil,
+                names.insert(name).inserted
+            else { return nil }
+            var leaders = [Leader?](repeating: nil, count: row.partitions.count)
+            for partition in row.partitions
+            where leaders.indices.contains(Int(partition.partitionIndex)) {
+                leaders[Int(partition.partitionIndex)] = addresses[partition.leaderId].map {
+                    Leader(address: $0, epoch: max(-1, partition.leaderEpoch))
+                }
+            }
+            // Bit 3 is Read; the lowest value says that the operations are not known.
+            let operations = row.topicAuthorizedOperations
+            return Topic(
+                name: name, id: UInt128(row.topicId), error: row.errorCode, leaders: leaders,
+                isUnreadable: operations != .min && operations & 1 << 3 == 0)
+        }.sorted { $0.name < $1.name }
+    }
+
+    subscript(name: String) -> Topic? {
+        let place = topics.partitionPoint { $0.name < name }
+        return place < topics.count && topics[place].name == name ? topics[place] : nil
+    }
+
+    /// The source's topic for a mirrored one.
+    ///
+    /// - Throws: If the source lacks it, or has another one under its name.
+    func original(of topic: ClusterState.Topic) throws(Fault) -> Topic {
+        let found = self[topic.name]
+        guard let found, found.error == .none else {
+            throw Fault(
+                source: found?.error ?? .unknownTopicOrPartition, about: "topic \(topic.name)")
+        }
+        guard !hasRecreated(topic) else {
+            throw Fault(.dataLoss, "\(topic.name): \(Self.recreation)")
+        }
+        return found
+    }
+
+    static let recreation = "the topic was deleted and created again at the source"
+
+    /// Whether the source has another topic under the name of a mirrored one.
+    func hasRecreated(_ topic: ClusterState.Topic) -> Bool {
+        guard let id = self[topic.name]?.id, let known = topic.mirror?.sourceID else {
+            return false
+        }
+        return id != 0 && known != 0 && id != known
+    }
+
+    /// A partition with its leader.
+    func partition(_ key: TopicPartition) -> SourcePartition {
+        let leaders = self[key.topic]?.leaders ?? []
+        let number = Int(key.partition)
+        return SourcePartition(
+            key: key, leader: leaders.indices.contains(number) ? leaders[number] : nil)
+    }
+
+    /// All partitions of a topic.
+    func partitions(of topic: Topic) -> [SourcePartition] {
+        topic.leaders.enumerated().map {
+            SourcePartition(
+                key: TopicPartition(topic: topic.name, partition: Int32($0)), leader: $1)
+        }
+    }
+}
+
+/// A partition of a source.
+struct SourcePartition {
+    var key: TopicPartition
+    var leader: SourceLayout.Leader?
+
+    var name: String { "\(key.topic)-\(key.partition)" }
+}
+
+extension UInt128 {
+    init(_ id: KafkaUUID) { self = TopicID(high: id.high, low: id.low).number }
+}
+
+extension Fault {
+    /// The fault for an error code of a source.
+    init(source code: KafkaErrorCode, about subject: String, needing right: String = "Read") {
+        switch code {
+        case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed:
+            self.init(.accessDenied, "the source does not grant \(right) on \(subject)")
+        case .unknownTopicOrPartition, .unknownTopicId:
+            self.init(.topicNotFound, "the source does not have \(subject)")
+        case .notLeaderOrFollower, .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch,
+            .offsetNotAvailable:
+            self.init(.unreachable, "the source has no available leader of \(subject)")
+        case .coordinatorLoadInProgress, .coordinatorNotAvailable, .notCoordinator:
+            self.init(.unreachable, "the source has no available coordinator of \(subject)")
+        case .unstableOffsetCommit:
+            self.init(.unreachable, "an open transaction at the source has offsets of \(subject)")
+        case .securityDisabled: self.init(.invalidArgument, "the source has no authorizer")
+        default:
+            self.init(
+                .unreachable, "the source responds with error \(code.rawValue) for \(subject)")
+        }
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import KafkaProtocol
+
+/// The topics of a source that a mirror covers, and which of them this cluster can take.
+struct TopicSurvey {
+    struct Entry {
+        var original: SourceLayout.Topic
+        /// The settings to copy, or the reason why the topic is left out.
+        var settings: Result<CopiedSettings, Fault>
+    }
+
+    var layout: SourceLayout
+    /// By name; without the topics that are promoted, or about to be.
+    var entries: [Entry]
+
+    /// Reads the topics that match the patterns, and those that are being copied.
+    static func read(
+        for mirror: Mirror, in context: MirrorContext,
+        then completion: @escaping Completion<TopicSurvey>
+    ) {
+        let source = context.source(mirror.name)
+        let surveyed = step(of: completion) { (layout: SourceLayout) in
+            let state = context.state
+            let wanted = layout.topics.filter { original in
+                guard let mirrored = state.topic(original.name)?.mirror,
+                    mirrored.source == mirror.name
+                else { return mirror.covers(topic: original.name) }
+                return mirrored.phase == .copying
+            }
+            CopiedSettings.read(
+                of: wanted.map(\.name), from: source, at: layout.responder,
+                messageBytesLimit: context.settings.messageBytesLimit
+            ) { result in
+                completion(
+                    result.map { settings in
+                        let entries = zip(wanted, settings).map { original, settings in
+                            let obstacle = obstacle(to: original, of: mirror, in: state, layout)
+                            return Entry(
+                                original: original,
+                                settings: obstacle.map { .failure($0) } ?? settings)
+                        }
+                        return TopicSurvey(layout: layout, entries: entries)
+                    })
+            }
+        }
+        source.layout(of: nil, clusterID: mirror.clusterID, then: surveyed)
+    }
+
+    private static func obstacle(
+        to original: SourceLayout.Topic, of mirror: Mirror, in state: ClusterState,
+        _ layout: SourceLayout
+    ) -> Fault? {
+        guard original.error == .none else {
+            return Fault(source: original.error, about: "topic \(original.name)")
+        }
+        if let known = state.topic(original.name) {
+            guard known.mirror?.source == mirror.name else {
+                return Fault(.topicExists, "a topic with this name exists here")
+            }
+            guard !layout.hasRecreated(known) else {
+                return Fault(.dataLoss, SourceLayout.recreation)
+            }
+        }
+        return Result { () throws(Fault) in
+            try ClusterState.Topic.check(partitionCount: original.leaders.count)
+        }.failure
+    }
+}

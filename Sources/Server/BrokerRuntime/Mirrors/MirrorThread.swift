@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import ControlCore
+internal import Coordinators
+internal import DequeModule
+internal import Faults
+internal import GroupCore
+internal import HostCore
+internal import Logging
+internal import MirrorCore
+internal import PartitionRuntime
+internal import Records
+internal import Replication
+internal import Synchronization
+internal import Threading
+
+/// The thread that owns the ``MirrorCore/MirrorNode``, and is its host.
+///
+/// It never waits for the disk or for the network: results come back through the queue.
+final class MirrorThread: MirrorHost {
+    private(set) lazy var node = MirrorNode(
+        self, settings: parts.settings, own: queries.view.own, hasPeers: parts.hasPeers)
+    private(set) var time: NodeTime
+
+    private let service: MirrorService
+    private let parts: MirrorService.Parts
+
+    private var queries: PartitionQueries { parts.directory.queries }
+
+    init(_ service: MirrorService, _ parts: MirrorService.Parts) {
+        (self.service, self.parts) = (service, parts)
+        time = parts.directory.queries.replicas.disk.clock.time
+    }
+
+    /// Works until ``MirrorService/Command/stop``.
+    func run() {
+        let clock = queries.replicas.disk.clock
+        while true {
+            let idle = node.nextDeadline.map { max(0, $0 - clock.monotonic()) } ?? .max
+            let commands = service.queue.takeAll(waiting: Int(min(idle, 60_000)))
+            time = clock.time
+            for command in commands {
+                guard case .run(let step) = command else { return node.stop() }
+                step(self)
+            }
+            node.endTurn()
+            service.figures.withLock { [figures = node.figures] in $0 = figures }
+        }
+    }
+
+    /// A callback for any thread that runs a completion on this one.
+    private func returning<Value: Sendable>(_ completion: @escaping (Value) -> Void)
+        -> @Sendable (Value) -> Void
+    {
+        let ticket = CompletionTicket(completion)
+        return { [queue = service.queue] value in queue.push(.run { _ in ticket.complete(value) }) }
+    }
+
+    // MARK: The host
+
+    var state: ClusterState { queries.view.read { $0.state } }
+
+    func leader(of group: GroupID) -> ClusterView.Leader? {
+        queries.view.read { $0.leader(of: group) }
+    }
+
+    func coordinator(ofPart part: Int) -> Coordinator? {
+        guard let port = parts.directory.groups.port(ofPart: part) else { return nil }
+        return { [unowned self] in port($0, returning($1)) }
+    }
+
+    func send(
+        _ request: SourceRequest, to source: String,
+        then completion: @escaping Completion<SourceResponse>
+    ) {
+        guard let link = parts.links[source] else {
+            preconditionFailure("source \(source) has no link")
+        }
+        link.send(request, then: returning(completion))
+    }
+
+    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+        let finish = returning { [unowned self] (result: Result<HostResponse, Fault>) in
+            if case .success(let response) = result { count(steps, response.mirrored) }
+            completion(result.map(\.mirrored))
+        }
+        queries.replicas.request(.mirror(steps), then: finish)
+    }
+
+    /// Adds the appended batches to the traffic of their partitions.
+    private func count(_ steps: [MirrorStep], _ positions: [MirrorPosition]) {
+        let taken = Dictionary(positions.map { ($0.group, $0.takenCount ?? 0) }) { first, _ in first
+        }
+        for step in steps {
+            var counts = PartitionTraffic.Counts()
+            for batch in step.append?.batches.prefix(taken[step.group] ?? 0) ?? [] {
+                guard let buffer = batch.buffer else { continue }
+                counts.recordsIn += Int(BatchHeader(reading: buffer.bytes).recordCount)
+                (counts.bytesIn, counts.batchesIn) = (
+                    counts.bytesIn + buffer.count, counts.batchesIn + 1
+                )
+            }
+            if counts.batchesIn > 0 {
+                queries.replicas.partition(of: step.group)?.traffic.addAppended(counts)
+            }
+        }
+    }
+
+    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
+        guard
+            let partition = group == .metadata
+                ? parts.metadata : queries.replicas.partition(of: group)
+        else {
+            return returning(completion)(
+                .failure(Fault(.notLeader, "the partition is not on this server")))
+        }
+        partition.confirmLeadership(returning(completion))
+    }
+
+    func control(
+        _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
+    ) {
+        let finish = returning(completion)
+        if !parts.directory.control.queue.push(.request { $0.request(operation, reply: finish) }) {
+            finish(.failure(.stopping))
+        }
+    }
+
+    func call(
+        _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
+        then completion: @escaping Completion<[UInt8]>
+    ) {
+        // Unstructured: this thread never waits for another server.
+        Task { [peers = queries.peers, finish = returning(completion)] in
+            finish(await peers.call(server, kind, payload, timeout: timeout))
+        }
+    }
+
+    func log(_ notice: ControlNotice) { parts.logger.log(notice) }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import Records
+
+/// The settings of a topic by which a partition accepts batches.
+struct AppendLimits {
+    var batchSizeMax: Int
+    /// The codec that all batches are compressed with; `nil` keeps the producer's.
+    var codec: CompressionCodec?
+    var policy = TopicSettings.CleanupPolicy.delete
+    /// How far a timestamp may be from the server's time, in milliseconds.
+    var timestampDistanceMax = (before: Int64.max, after: Int64.max)
+    var schemas: (key: SchemaRule?, value: SchemaRule?)
+    /// `nil` unless the topic belongs to a mirror.
+    var mirrorPhase: MirroredTopic.Phase?
+
+    /// Whether batches that the server builds still need compression.
+    var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
+
+    func rules(at now: @autoclosure () -> Timestamp) -> RecordRules {
+        var rules = RecordRules(
+            requiresKeys: policy.compacts,
+            timestamps: RecordRules.timestamps(
+                around: now(), before: timestampDistanceMax.before,
+                after: timestampDistanceMax.after))
+        (rules.keySchema, rules.valueSchema) = schemas
+        return rules
+    }
+}
+
+extension TopicSettings {
+    /// The codec that batches are compressed with; `nil` keeps the producer's.
+    var codec: CompressionCodec? {
+        switch compression {
+        case .producer: nil
+        case .uncompressed: CompressionCodec.none
+        case .gzip: .gzip
+        case .snappy: .snappy
+        case .lz4: .lz4
+        case .zstd: .zstd
+        }
+    }
+}
+
+extension MirroredTopic.Phase {
+    /// The reason why the topic takes no records; `nil` once it does.
+    var refusal: MirrorRefusal? {
+        self == .copying ? .readOnly : self == .promoted ? nil : .promoting
+    }
+}
