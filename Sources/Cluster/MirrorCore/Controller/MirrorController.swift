@@ -18,7 +18,6 @@ final class MirrorController {
     private let context: MirrorContext
     private let promotions: PromotionDriver
     private var watches: [String: Watches] = [:]
-    private var roundCount: UInt32 = 0
     private let began: Int64
 
     init(in term: Term, _ context: MirrorContext) {
@@ -31,9 +30,9 @@ final class MirrorController {
             return known
         }
         // A later controller's rounds are all later.
-        let importer = OffsetImporter(of: mirror.name, context) { [weak self, term] in
-            self?.roundCount += 1
-            return term.rawValue << 32 | UInt64(self?.roundCount ?? 1)
+        let importer = OffsetImporter(of: mirror.name, context) { [context, term] in
+            context.roundCount += 1
+            return term.rawValue << 32 | UInt64(context.roundCount)
         }
         let new = Watches(
             mirror: mirror, topics: TopicWatch(of: mirror.name, context), offsets: importer)

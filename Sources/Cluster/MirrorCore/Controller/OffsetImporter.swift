@@ -89,8 +89,16 @@ final class OffsetImporter {
         }
         let source = context.source(name)
         let located = step(of: completion) { [self] (layout: SourceLayout) in
-            for topic in topics where (try? layout.original(of: topic)) != nil {
-                round.topics[topic.name] = topic
+            for topic in topics {
+                do throws(Fault) {
+                    _ = try layout.original(of: topic)
+                    round.topics[topic.name] = topic
+                } catch {
+                    // A topic that is gone at the source has no more offsets there.
+                    if !ids.isEmpty || ![.topicNotFound, .dataLoss].contains(error.code) {
+                        round.note(error)
+                    }
+                }
             }
             read(
                 round, from: SourceGroups(source: source, layout: layout), patterns, isFull: isFull

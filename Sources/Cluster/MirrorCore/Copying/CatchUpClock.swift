@@ -20,7 +20,7 @@ struct CatchUpClock {
 
     mutating func note(sourceEnd: Offset, at now: Timestamp) {
         latest = (sourceEnd, now)
-        goal = goal ?? latest
+        if goal.map({ $0.end > sourceEnd }) ?? true { goal = latest }
     }
 
     mutating func note(end: Offset) {

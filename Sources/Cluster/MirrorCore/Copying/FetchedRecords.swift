@@ -28,11 +28,14 @@ struct FetchedRecords {
     /// Checks and copies batches; a last one that is cut off is fetched again.
     ///
     /// - Parameter takesRemoved: Whether batches may follow a place where compaction has removed records.
-    init(_ bytes: UnsafeRawBufferPointer, after start: Offset, takesRemoved: Bool) {
+    init(
+        _ bytes: UnsafeRawBufferPointer, after start: Offset, takesRemoved: Bool,
+        countMax: Int = .max
+    ) {
         end = start
         var position = 0
         // All formats have their number at this place.
-        while flaw == nil, bytes.count - position > 16 {
+        while flaw == nil, batches.count < countMax, bytes.count - position > 16 {
             let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[position...])
             let magic = unsafe Int8(bitPattern: rest[16])
             guard magic == BatchHeader.magicValue else {

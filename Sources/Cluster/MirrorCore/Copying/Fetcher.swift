@@ -19,6 +19,8 @@ final class Fetcher {
     static let waitMax: Int32 = 500
     /// The least milliseconds between two fetches without many records, so that these are batched.
     private static let gatherTime: Int64 = 10
+    /// The most batches that are taken from a response: each has more memory than its bytes.
+    private static let batchesMax = 32_768
     /// The least milliseconds between two Metadata requests.
     private static let layoutPause: Int64 = 100
 
@@ -79,7 +81,7 @@ final class Fetcher {
                 unverified.append(copy)
                 continue
             }
-            if run.queue.isEmpty {
+            if run.queue.isEmpty, run.blockedSince == nil {
                 ready[address, default: []].append(copy)
             } else {
                 delayed.insert(address)
@@ -103,13 +105,13 @@ final class Fetcher {
         var taken:
             [(
                 copy: PartitionCopy, step: MirrorStep, run: PartitionCopy.Run?,
-                claim: (any Sendable)?
+                claims: [any Sendable]
             )] = []
         for copy in copies where !copy.isWriting && isDue(copy.due) {
-            let (run, claim) = (copy.run, copy.run?.claim)
+            let (run, claims) = (copy.run, copy.run?.claims ?? [])
             if let step = copy.nextStep() {
                 copy.isWriting = true
-                taken.append((copy, step, run, claim))
+                taken.append((copy, step, run, claims))
             } else if let stop = copy.dueStop {
                 propose(stop, of: copy)
             }
@@ -119,10 +121,10 @@ final class Fetcher {
             let positions = Dictionary((result.value ?? []).map { ($0.group, $0) }) { first, _ in
                 first
             }
-            for (copy, step, run, claim) in taken {
+            for (copy, step, run, claims) in taken {
                 copy.isWriting = false
                 copy.note(
-                    positions[copy.group], after: step, of: run, claim: claim, at: context.now)
+                    positions[copy.group], after: step, of: run, claims: claims, at: context.now)
             }
         }
     }
@@ -207,16 +209,18 @@ final class Fetcher {
         // From version 13 on a fetch names topics by their ids, and so cannot meet a recreated one.
         let last: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
         source.exchange(SourceRequest(request, .fetch, 10...last, to: address)) {
-            [self, began = context.now] result in
+            [self, began = context.host.time] result in
             for (_, run) in asked { run.isAsking = false }
-            fetchDue[address] = began + Self.gatherTime
-            take(result, for: asked.filter { $0.copy.run === $0.run }, from: address)
+            fetchDue[address] = began.milliseconds + Self.gatherTime
+            take(
+                result, for: asked.filter { $0.copy.run === $0.run }, from: address,
+                since: began.wall)
         }
     }
 
     private func take(
         _ result: Result<(FetchResponse, SourceResponse), Fault>, for asked: [Asked],
-        from address: SourceAddress
+        from address: SourceAddress, since began: Timestamp
     ) {
         let now = context.now
         guard let (response, raw) = result.value, response.errorCode == .none else {
@@ -249,14 +253,21 @@ final class Fetcher {
                 )
             }
         ) { first, _ in first }
+        var countLeft = Self.batchesMax
         for topic in response.responses {
             for row in topic.partitions {
                 guard
                     let (copy, run) = open.removeValue(
                         forKey: key(topic.topic, UInt128(topic.topicId), row.partitionIndex))
                 else { continue }
-                take(row, of: raw, for: copy, run)
+                take(row, of: raw, for: (copy, run), since: began, countLeft: &countLeft)
             }
+        }
+        // A throttled response has no rows.
+        let omitted = Set(open.values.map { ObjectIdentifier($0.copy) })
+        for (copy, _) in asked
+        where response.throttleTimeMs <= 0 && omitted.contains(ObjectIdentifier(copy)) {
+            copy.fail("the source's response leaves the partition out", at: now)
         }
     }
 
@@ -267,9 +278,10 @@ final class Fetcher {
     }
 
     private func take(
-        _ row: FetchResponse.PartitionData, of response: SourceResponse, for copy: PartitionCopy,
-        _ run: PartitionCopy.Run
+        _ row: FetchResponse.PartitionData, of response: SourceResponse, for asked: Asked,
+        since began: Timestamp, countLeft: inout Int
     ) {
+        let (copy, run) = asked
         var name: String { "\(copy.key.topic)-\(copy.key.partition)" }
         guard row.errorCode == .none else {
             guard row.errorCode == .offsetOutOfRange else {
@@ -284,13 +296,14 @@ final class Fetcher {
             return copy.fail("the source states impossible offsets of \(name)", at: context.now)
         }
         let range = if case .slice(let range) = row.records { range } else { 0..<0 }
-        let hasRecords = unsafe response.bytes.withUnsafeBytes { bytes in
+        let count = unsafe response.bytes.withUnsafeBytes { bytes in
             unsafe copy.take(
                 UnsafeRawBufferPointer(rebasing: bytes[range]),
                 bounds: Offset(max(0, row.logStartOffset))..<Offset(row.highWatermark), in: run,
-                claim: response.claim, at: context.host.time)
+                claim: response.claim, countMax: countLeft, asked: began, at: context.host.time)
         }
-        guard hasRecords else { return }
+        guard count > 0 else { return }
+        countLeft -= count
         turnCount += 1
         copy.turn = turnCount
     }

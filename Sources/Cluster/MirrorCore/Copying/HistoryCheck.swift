@@ -4,6 +4,7 @@ internal import ClusterCore
 internal import CommitLog
 internal import Faults
 internal import GroupCore
+internal import HostCore
 internal import Records
 
 /// The question to a source's leader whether it has the history that a log here has copied (KIP-320).
@@ -13,8 +14,8 @@ struct HistoryCheck {
     let leader: SourceLayout.Leader
     private let copy: PartitionCopy
     private let run: PartitionCopy.Run
-    /// The source's epoch of the last offset here.
-    private let epoch: Int32
+    /// The log's end, and the source's epoch of the offset before it.
+    private let (end, epoch): (Offset, Int32)
 
     /// `nil` if the layout alone shows that the partition has diverged.
     init?(of copy: PartitionCopy, _ run: PartitionCopy.Run, in layout: SourceLayout) throws(Fault) {
@@ -28,7 +29,8 @@ struct HistoryCheck {
         guard let leader = partition.leader else {
             throw Fault(.unreachable, "the source has no available leader of \(partition.name)")
         }
-        (self.leader, self.copy, self.run, epoch) = (leader, copy, run, copy.lastEpoch)
+        (self.leader, self.copy, self.run) = (leader, copy, run)
+        (end, epoch) = (copy.position?.end ?? run.next, copy.lastEpoch)
         guard leader.epoch >= 0, leader.epoch < epoch else { return }
         let reason =
             "the source's leader epoch is \(leader.epoch), and records of epoch \(epoch) were copied"
@@ -71,11 +73,11 @@ struct HistoryCheck {
         guard found.epoch >= 0, found.end >= 0 else {
             throw Fault(.unreachable, "the source does not know where its epoch \(epoch) ends")
         }
-        guard found.epoch < epoch || found.end < run.next.rawValue else { return }
+        guard found.epoch < epoch || found.end < end.rawValue else { return }
         run.stop = (
             .diverged,
             "the source's epoch \(found.epoch) ends at offset \(found.end), but records of epoch \(epoch) were "
-                + "copied up to \(run.next)"
+                + "copied up to \(end)"
         )
     }
 

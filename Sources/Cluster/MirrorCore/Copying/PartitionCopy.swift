@@ -28,7 +28,7 @@ final class PartitionCopy {
         var isAsking = false
         /// The batches that wait for their append, and the memory of their response.
         var queue: [SourceBatch] = []
-        var claim: (any Sendable)?
+        var claims: [any Sendable] = []
         var padEnd = Offset.zero
         var sourceStart = Offset.zero
         /// Whether the log has to hear of the source, even without batches.
@@ -95,7 +95,7 @@ final class PartitionCopy {
         let lag = max(0, now.milliseconds(since: clock.time > .none ? clock.time : began))
         // A fetch that waits at the end would have returned a new record.
         let isAtEnd = failure == nil && run?.verified != nil && position?.end == clock.sourceEnd
-        return isAtEnd && lag <= 2 * Int64(Fetcher.waitMax) ? 0 : lag
+        return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag
     }
 
     /// Ends the run, and tries again later.
@@ -121,13 +121,13 @@ final class PartitionCopy {
             run.queue, run.padEnd, run.sourceStart
         )
         append.caughtUp = clock.time
-        (run.queue, run.claim, run.hasNews) = ([], nil, false)
+        (run.queue, run.claims, run.hasNews) = ([], [], false)
         return MirrorStep(group, append)
     }
 
     /// Takes the outcome of a step that a run has taken with the memory of a response.
     func note(
-        _ found: MirrorPosition?, after step: MirrorStep, of earlier: Run?, claim: (any Sendable)?,
+        _ found: MirrorPosition?, after step: MirrorStep, of earlier: Run?, claims: [any Sendable],
         at now: Int64
     ) {
         guard let found, found.term == term else {
@@ -158,7 +158,7 @@ final class PartitionCopy {
             return
         }
         run.queue = append.batches[count...] + run.queue
-        (run.claim, run.hasNews, due) = ([claim, run.claim], true, now + Self.appendPause)
+        (run.claims, run.hasNews, due) = (claims + run.claims, true, now + Self.appendPause)
         run.blockedSince = found.end > append.end ? now : run.blockedSince ?? now
         guard now - (run.blockedSince ?? now) > Self.patience else { return }
         fail(found.obstacle ?? "the log waits for a commit", at: now)
@@ -178,40 +178,44 @@ final class PartitionCopy {
 
     /// Takes the rows of a successful fetch.
     ///
-    /// - Returns: Whether the partition had records.
+    /// - Parameter asked: When the fetch was sent; its response may have been long on its way.
+    /// - Returns: The number of batches that were taken.
     func take(
         _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, in run: Run,
         claim: (any Sendable)?,
-        at time: NodeTime
-    ) -> Bool {
-        if run.isNew { clock.raise(to: time.wall) }
+        countMax: Int, asked: Timestamp, at time: NodeTime
+    ) -> Int {
+        (isSuspect, refused) = (false, nil)
+        if run.isNew { clock.raise(to: asked) }
         let start = run.verified?.start ?? .zero
         if start > run.next {
             // The source's start may lie inside of a batch, and an empty response proves nothing.
             guard
                 let first = unsafe FetchedRecords.firstOffset(in: records)
                     ?? (bounds.upperBound == start ? start : nil)
-            else { return false }
-            guard skip(to: min(first, start), in: run, at: time.milliseconds) else { return false }
+            else { return 0 }
+            guard skip(to: min(first, start), in: run, at: time.milliseconds) else { return 0 }
+            // A second padding would pass the batches of this response.
+            run.verified?.start = run.next
         }
         let fetched = unsafe FetchedRecords(
-            records, after: run.next, takesRemoved: !isStale(at: time.wall))
+            records, after: run.next, takesRemoved: !isStale(at: time.wall), countMax: countMax)
         if let flaw = fetched.flaw, fetched.batches.isEmpty {
             note(flaw, in: run, at: time.milliseconds)
-            return false
+            return 0
         }
         if !fetched.batches.isEmpty {
-            (run.queue, run.claim) = (run.queue + fetched.batches, [claim, run.claim])
+            run.queue += fetched.batches
+            if let claim { run.claims.append(claim) }
         }
         run.hasNews = run.hasNews || bounds.lowerBound > run.sourceStart || position?.mark == nil
         (run.next, run.sourceStart, run.isNew) = (
             fetched.end, max(run.sourceStart, bounds.lowerBound), false
         )
-        clock.note(sourceEnd: bounds.upperBound, at: time.wall)
+        clock.note(sourceEnd: bounds.upperBound, at: asked)
         if let position { clock.note(end: position.end) }
         if run.blockedSince == nil { (failure, pause) = (nil, Self.pauses.lowerBound) }
-        (isSuspect, refused) = (false, nil)
-        return !fetched.batches.isEmpty
+        return fetched.batches.count
     }
 
     /// Passes over offsets that the source has deleted; returns whether the run goes on.

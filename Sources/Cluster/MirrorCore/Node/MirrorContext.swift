@@ -15,6 +15,9 @@ final class MirrorContext {
     let own: UInt32
     let hasPeers: Bool
 
+    /// The number of imports that this server has begun.
+    var roundCount: UInt32 = 0
+
     private var timers: [(time: Int64, action: () -> Void)] = []
     private var sources: [String: SourceCluster] = [:]
 
