@@ -31,6 +31,8 @@ final class PointRounds {
     /// If it is a copy, it finds a point of the original meanwhile.
     private static let trialCount = 3
 
+    private static let groupsMoving = Fault(.unreachable, "the consumer groups are being moved")
+
     private let context: ControlContext
     private let proposals: Proposals
     private let metadata: MetadataLog
@@ -180,7 +182,7 @@ final class PointRounds {
         guard context.settings.layout.hasPeers else {
             return hasFolder ? [(LogID(.consumerGroups), true)] : []
         }
-        guard !hasFolder else { throw Fault(.unreachable, "the consumer groups are being moved") }
+        guard !hasFolder else { throw Self.groupsMoving }
         let count = context.state.topic(id: GroupsTopic.id)?.partitionCount ?? 0
         return (0..<UInt32(count)).map { (LogID(topic: GroupsTopic.id, partition: $0), true) }
     }
@@ -208,6 +210,11 @@ final class PointRounds {
         let deadline =
             missing.contains(where: \.isUploaded) ? pass.deadline : pass.began + Self.sidePatience
         guard !missing.isEmpty, now < deadline || pass.pause == Self.pauses.lowerBound else {
+            // The facts of a standalone server's log have moved, and its row does not stand in.
+            let hasMoved = earlier.contains { $0.log.group == .consumerGroups }
+            guard !hasMoved || !missing.contains(where: { $0.log.topic == GroupsTopic.id }) else {
+                return completion(.failure(Self.groupsMoving))
+            }
             return completion(.success(rows(of: logs, pass, after: earlier)))
         }
         var next = pass

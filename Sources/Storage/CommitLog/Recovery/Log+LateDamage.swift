@@ -30,7 +30,9 @@ extension Log {
 
     /// Whether an entry waits that other replicas may have removed already.
     package var hasDamageBeforeStart: Bool {
-        localStart > .zero && regions.contains { $0.offset <= localStart }
+        // Each replica evicts on its own, up to the end of the archive.
+        let start = max(localStart, archiveEntries.last?.state.end.offset ?? .zero)
+        return start > .zero && regions.contains { $0.offset <= start }
     }
 
     /// The paths of the stores, ascending.
