@@ -405,7 +405,8 @@ let package = Package(
             "Simulation/ServerSimulation",
             [
                 "TransactionCore", "Participation",
-                "ArchiveCore", "Buckets", "SimulationCore", "ShareCore", "ControlCore",
+                "MirrorCore", "KafkaProtocol", "ArchiveCore", "Buckets", "SimulationCore",
+                "ShareCore", "ControlCore",
                 "Coordination", "HostCore",
                 "GroupCore",
                 "ClusterCore", "Replication", "RaftCore", "CommitLog", "SimulatedDisk", "Disk",

@@ -24,6 +24,8 @@ public struct ServersOptions: RunOptions {
     package var hasShortages = false
     /// Whether the servers have a bucket, for tiering and restore points.
     package var hasBucket = false
+    /// Whether the cluster mirrors a faulty source, and promotes its topics.
+    package var hasMirror = false
     public var profileName: String? { nil }
     public var leftOut: [Int] = []
     public var report: (@Sendable (String) -> Void)?
@@ -60,6 +62,8 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case segmentEvicted, manifestPaged, uploadFenced, lateObjectWrite, wrongBucketNamed
     case pointKept, objectSwept, bucketDisputed, recoveredFromBucket
     case restoreBegun, restoreInterrupted, clusterRestored, restoredOutputChecked, heirRestored
+    case offsetImported, mirrorMissed, mirrorDiverged, mirrorStale, mirrorOvertaken
+    case mirrorPromoted, promotionForced
 }
 
 /// The result of a run.

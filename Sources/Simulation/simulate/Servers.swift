@@ -49,6 +49,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Give the servers a faulty bucket, and restore the cluster from it.")
     var remote = false
 
+    @Flag(help: "Mirror a faulty source, import its offsets, and promote its topics.")
+    var mirror = false
+
     func validate() throws {
         guard servers.map((1...6).contains) ?? true else {
             throw ValidationError("--servers must be 1 to 6")
@@ -77,6 +80,7 @@ extension Servers: SeededCommand {
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
             ("--shares", shares), ("--shortages", shortages), ("--remote", remote),
+            ("--mirror", mirror),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -93,6 +97,7 @@ extension Servers: SeededCommand {
         options.hasShares = shares
         options.hasShortages = shortages
         options.hasBucket = remote
+        options.hasMirror = mirror
         options.leftOut = seeds.leaveOut.numbers
         return [options]
     }

@@ -86,7 +86,8 @@ struct Convergence {
     private func checkTransactions() throws(Difference) {
         for replica in processes.flatMap(\.shards.replicas) {
             try expect(
-                replica.log.lastStableOffset == replica.log.highWatermark,
+                replica.log.lastStableOffset == replica.log.highWatermark
+                    || replica.log.isMirroring,
                 "a transaction hangs in \(replica.name)")
         }
         for log in groupLogs {
@@ -239,9 +240,10 @@ struct Convergence {
         try expect(open.count == folders.count, "\(process.name) has a replica too many")
         for folder in (try? process.directory.partitions().known) ?? [] {
             // The state forgets a deletion once it is confirmed, and an unknown folder is never removed.
+            // Neither does it know the topics that only a replaced attempt of a restore had.
             let hasReturned =
-                world.replicas.wasRolledBack(process) && state.topic(id: folder.topic) == nil
-                && !state.isDeleted(folder.topic)
+                (world.replicas.wasRolledBack(process) || state.remote.attemptCount > 1)
+                && state.topic(id: folder.topic) == nil && !state.isDeleted(folder.topic)
             try expect(
                 folders.contains(folder.name) || hasReturned,
                 "\(process.name) keeps the leftover folder \(folder.name)")
@@ -268,7 +270,9 @@ struct Convergence {
         }
         guard world.plan.hasTransactions else { return }
         world.transactions.check(
-            partitions.filter { $0.topic.id != GroupsTopic.id }.flatMap { replicas(of: $0.group) },
+            partitions.filter {
+                $0.topic.id != GroupsTopic.id && !MirrorWorkload.owns($0.topic.name)
+            }.flatMap { replicas(of: $0.group) },
             groupLogs.flatMap { log in
                 processes.compactMap { $0.coordinators.core(of: log)?.groups }
             }, in: state)

@@ -46,6 +46,10 @@ struct ShardProbe {
             timeline.fail("the readers of \(replica.name) lose committed records")
         }
         guard replica.group != .metadata, !machine.isLost else { return }
+        guard !MirrorWorkload.owns(callers.spec.name) else {
+            if !machine.isDamaged || replica.isReady { world.archives?.check(replica) }
+            return
+        }
         // A follower whose state entries are lost takes its local start for the log start, until it is repaired.
         let mayLackState = world.store != nil && machine.isDamaged && !replica.isReady
         if replica.log.logStartOffset != callers.start, !mayLackState {

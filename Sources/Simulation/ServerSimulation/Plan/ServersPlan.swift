@@ -60,6 +60,8 @@ struct ServersPlan {
     let hasGroups: Bool
     /// Whether the members of a share group run.
     let hasShares: Bool
+    /// Whether the cluster mirrors a source.
+    let hasMirror: Bool
     /// Whether an operator deletes records from the front of partitions.
     let trims: Bool
     /// `nil` for servers without a bucket.
@@ -83,7 +85,8 @@ struct ServersPlan {
         defaultsDiffer = random.happens(percent: 40)
         relaxesDurability = random.happens(percent: 20)
         featureLevelMax =
-            random.happens(percent: 15) && !options.hasShares && !options.hasBucket ? 3 : .max
+            random.happens(percent: 15) && !options.hasShares && !options.hasBucket
+                && !options.hasMirror ? 3 : .max
         metadataSnapshotBytes = random.pick([512, 4096, 1 << 20])
         groupSnapshotBytes = random.pick([256, 1 << 20])
         housekeeping = random.pick([500, 1000, 5000])
@@ -112,7 +115,9 @@ struct ServersPlan {
         journalSizeMax = isOld ? 8 << 10 : HardStateJournal.sizeMax
         compaction = options.compacts ?? aside.happens(percent: 25) ? CompactionPlan(&aside) : nil
         hasTransactions = options.hasTransactions ?? aside.happens(percent: 30)
-        (hasGroups, hasShares) = (options.hasGroups, options.hasShares)
+        (hasGroups, hasShares, hasMirror) = (
+            options.hasGroups, options.hasShares, options.hasMirror
+        )
         trims = aside.happens(percent: repairs.damagesFiles ? 50 : 10)
         remote =
             options.hasBucket ? RemotePlan(&aside, duration: duration, isCopied: probesCopies) : nil

@@ -35,7 +35,11 @@ struct RestoreCheck {
     func run() {
         let restored = heir.history.state
         for topic in point.state.topics where !TopicName.isInternal(topic.name) {
-            guard restored.topic(id: topic.id)?.overrides == topic.overrides else {
+            // The heir finishes a promotion, which turns copied settings into overrides.
+            guard let found = restored.topic(id: topic.id),
+                found.mirror?.source == topic.mirror?.source,
+                found.overrides == topic.overrides || topic.isMirror && !found.isMirror
+            else {
                 return timeline.fail("topic \(topic.name) is not restored")
             }
         }
@@ -43,7 +47,8 @@ struct RestoreCheck {
             timeline.fail("the schemas are not restored")
         }
         var serials: [GroupID: Set<UInt64>] = [:]
-        for row in point.partitions {
+        for row in point.partitions
+        where !MirrorWorkload.owns(point.state.topic(id: row.log.topic)?.name ?? "") {
             for replica in heir.running.compactMap({ $0.shards.replica(of: row.log.group) }) {
                 let records = read(replica)
                 serials[replica.group] = Set(records.values.map(\.origin.serial))
@@ -125,6 +130,7 @@ struct RestoreCheck {
         }) {
             for core in heir.running.compactMap({ $0.coordinators.core(of: log) }) {
                 core.groups.walkOffsets { group, _, committed in
+                    guard !SimulatedSource.groups.contains(group) else { return }
                     restored[group, default: [:]][committed.topicID] =
                         Int64(committed.metadata) ?? -1
                     let end = heir.running.compactMap {

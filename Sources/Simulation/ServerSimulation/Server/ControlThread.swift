@@ -142,6 +142,7 @@ final class ControlThread {
     private func perform(_ output: ControlOutput) {
         switch output {
         case .view(.relayed(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
+        case .view(.state(let state)) where !state.mirrors.isEmpty: process.mirrors?.submit { _ in }
         case .view: break
         case .membership(let membership): process.membership = membership
         case .topicsDeleted(let topics):

@@ -89,6 +89,9 @@ final class CoordinatorHost {
         return coordinator.node.core
     }
 
+    /// The term of the coordinator of a log here; `nil` if there is none.
+    func term(serving group: GroupID) -> Term? { serving.first { $0.group == group }?.term }
+
     /// Notes the term in which this server leads a log; `nil` if it does not.
     func note(_ group: GroupID, leading term: Term?) {
         guard process.hasPeers ? group.topic == GroupsTopic.id : group == .consumerGroups else {

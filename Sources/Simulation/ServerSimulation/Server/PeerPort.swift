@@ -103,6 +103,8 @@ final class PeerPort {
             }
             if kind == PeerCallKind.transactionSteps.rawValue {
                 receiver.transactions.answer(payload, then: respond)
+            } else if MirrorPort.callKinds.contains(kind) {
+                receiver.mirrors?.answer(kind, payload, then: respond)
             } else if SharePort.callKinds.contains(kind) {
                 receiver.shares?.answer(kind, payload, then: respond)
             } else {

@@ -33,6 +33,7 @@ final class ServerProcess {
     private(set) lazy var transactions = TransactionPort(self)
     private(set) lazy var groups = GroupPort(self)
     private(set) lazy var shares = world.plan.hasShares ? SharePort(self) : nil
+    private(set) lazy var mirrors = world.plan.hasMirror ? MirrorPort(self) : nil
     private var hasEnded = false
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.
@@ -170,6 +171,7 @@ final class ServerProcess {
             after(0) { [self] in
                 timeline.mark(.handedOver)
                 isReady = false
+                mirrors?.end()
                 shares?.end()
                 control.stop()
                 control.end()
@@ -189,6 +191,7 @@ final class ServerProcess {
         control.end()
         shards.end()
         coordinators.end()
+        mirrors?.end()
         shares?.end()
         peers.end()
     }

@@ -39,6 +39,7 @@ final class Committer {
         else { return }
         let topics = state.topics.filter {
             $0.id != GroupsTopic.id && process.control.catalog.contains($0.id)
+                && !MirrorWorkload.owns($0.name)
         }
         guard !topics.isEmpty else { return }
         next = Offset(next.rawValue + 1)

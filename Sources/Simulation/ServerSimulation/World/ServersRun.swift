@@ -35,6 +35,7 @@ struct ServersRun {
         let group = plan.hasGroups ? GroupWorkload(in: world) : nil
         let shares = plan.hasShares ? ShareWorkload(in: world) : nil
         let remote = plan.remote.map { RemoteProbe(in: world, $0) }
+        if plan.hasMirror { world.mirror = MirrorWorkload(in: world) }
         timeline.run(until: plan.duration)
         timeline.trace("the faults end")
         world.isCalm = true
@@ -44,9 +45,11 @@ struct ServersRun {
         if let group { converge(group) }
         if let shares { drain(shares) }
         if plan.repairs.damagesFiles, timeline.failure == nil { probeDamage() }
-        remote?.finish { phase, check in
+        let waiting: RemoteProbe.Wait = { phase, check in
             wait(atMost: Self.calmMax, phase) { _ throws(Convergence.Difference) in try check() }
         }
+        world.mirror?.finish(waiting: waiting)
+        remote?.finish(waiting: waiting)
         if plan.probesCopies, timeline.failure == nil { probeCopies() }
         if plan.probesCutLink, timeline.failure == nil { probeCutLink() }
         // By the seed and last, so that it changes nothing before it.
@@ -117,7 +120,9 @@ struct ServersRun {
         case .maintenance: cluster.setMode(.maintenance, &random)
         case .join: cluster.join(&random)
         case .wipe: cluster.wipe(&random)
-        case .loseServers: cluster.loseServers(&random)
+        case .loseServers:
+            world.mirror?.ledger.mayHaveLost = true
+            cluster.loseServers(&random)
         case .rollingRestart: cluster.restartAll(&random)
         default:
             var chaos = Chaos(world: world, random: random)

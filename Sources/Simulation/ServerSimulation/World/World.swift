@@ -26,6 +26,8 @@ final class World {
     /// The object store, which other clusters may share; `nil` without a bucket.
     let store: BucketService?
     let archives: ArchiveLedger?
+    /// The source that the cluster mirrors; `nil` for none.
+    var mirror: MirrorWorkload?
     /// Whether the cluster is a new one, which restores another.
     var isHeir = false
     var hasClockJumped = false
@@ -69,8 +71,9 @@ final class World {
         self.random = random
         if let archives { self.store?.ledgers.append(archives) }
         history.observer = {
-            [settings, records, compactions, replicas, schemas, machines, archives]
+            [weak self, settings, records, compactions, replicas, schemas, machines, archives]
             event, before, after in
+            self?.mirror?.ledger.note(after)
             if let id = after.clusterID ?? machines[0].store { archives?.note(after, of: id) }
             // An import brings the defaults of another cluster.
             if let event, !before.isImporting { settings.check(event, from: before, to: after) }
@@ -319,6 +322,7 @@ final class World {
             machine.process = nil
         }
         for process in processes { process.end() }
+        mirror?.brokers.end()
         timeline.clear()
     }
 }

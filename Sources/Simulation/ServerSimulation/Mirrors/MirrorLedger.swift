@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import CommitLog
+internal import Coordination
+internal import Faults
+internal import GroupCore
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Compares the mirrored topics and the imported offsets with the history of the source.
+final class MirrorLedger {
+    /// The records from this serial on are those of producers here.
+    static let firstLocalSerial: UInt32 = 1 << 31
+    /// The metadata of a commit here.
+    static let local = "local"
+
+    private typealias Entry = SourceLog.Entry
+    private struct Place: Hashable {
+        var group: String
+        var topic: UInt128
+        var partition: Int32
+    }
+
+    /// Whether servers were lost, and with them perhaps promotions, commits and new records.
+    var mayHaveLost = false
+
+    private let source: SimulatedSource
+    private unowned let world: World
+    /// The mirrored topics as they last were with their mirror.
+    private var mirrored: [TopicID: MirroredTopic] = [:]
+    private var written: Set<GroupID> = []
+    private var acknowledged: [GroupID: [Entry]] = [:]
+    private var localCommits: Set<TopicID> = []
+    private var imports: [Place: (term: Term, round: UInt64)] = [:]
+
+    init(of source: SimulatedSource, in world: World) {
+        (self.source, self.world) = (source, world)
+    }
+
+    private var state: ClusterState { world.history.state }
+    private var topics: [ClusterState.Topic] {
+        state.topics.filter { MirrorWorkload.owns($0.name) }
+    }
+
+    private func original(of topic: ClusterState.Topic) -> SimulatedSource.Topic? {
+        let id = (topic.mirror ?? mirrored[topic.id])?.sourceID
+        return (source.topics + source.replaced).first {
+            $0.name == topic.name && (source.isOld || $0.id == id)
+        }
+    }
+
+    private func replicas(of group: GroupID) -> [Replica] {
+        world.running.compactMap { $0.shards.replica(of: group) }
+    }
+
+    // MARK: Notes
+
+    func notePromotions() {
+        for topic in topics { mirrored[topic.id] = topic.mirror ?? mirrored[topic.id] }
+    }
+    func noteLocalCommit(in topic: TopicID) { localCommits.insert(topic) }
+    func hasWritten(to group: GroupID) -> Bool { written.contains(group) }
+    func hasAcknowledged(in group: GroupID) -> Bool { acknowledged[group] != nil }
+
+    func noteWrite(to group: GroupID, isUnderWay: Bool) {
+        if isUnderWay { written.insert(group) } else { written.remove(group) }
+    }
+
+    func note(_ appended: ReplicaCallers.Appended, serial: UInt32, in group: GroupID) {
+        guard let topic = state.topic(id: group.topic) else { return }
+        if appended.isDuplicate {
+            world.timeline.fail("a new batch of \(topic.name) passes for a duplicate")
+        }
+        if topic.mirror?.phase ?? .promoted < .sealing, !mayHaveLost {
+            world.timeline.fail("\(topic.name) takes a record before its seal")
+        }
+        acknowledged[group, default: []].append(
+            Entry(offset: appended.offsets.lowerBound.rawValue, key: 9, serial: serial))
+    }
+
+    // MARK: Offsets
+
+    /// The offsets of the source's groups in the topics here, from each coordinator that serves them.
+    private var offsets: [(place: Place, term: Term, committed: CommittedOffset)] {
+        SimulatedSource.groups.flatMap { group in
+            world.running.flatMap { process -> [(Place, Term, CommittedOffset)] in
+                let log = CoordinatorHost.log(of: group, hasPeers: process.hasPeers)
+                guard process.hasPeers == (state.clusterID != nil),
+                    let term = process.coordinators.term(serving: log)
+                else { return [] }
+                return
+                    (process.coordinators.core(of: log)?.groups.overview(of: group)?.commits ?? [])
+                    .map {
+                        (
+                            Place(
+                                group: group, topic: $0.committed.topicID,
+                                partition: $0.partition.partition), process.hasPeers ? term : .zero,
+                            $0.committed
+                        )
+                    }
+            }
+        }
+    }
+
+    /// Checks that no import has replaced a later one, or a commit here.
+    func checkImports() {
+        for (place, term, committed) in offsets
+        where !mayHaveLost && term >= imports[place]?.term ?? .zero {
+            let round = committed.importRound == 0 ? UInt64.max : committed.importRound
+            if round < imports[place]?.round ?? 0 {
+                world.timeline.fail("an import for \(place.group) replaces a later offset")
+            }
+            if committed.leaderEpoch != -1 {
+                world.timeline.fail("an import keeps the source's epoch")
+            }
+            imports[place] = (term, round)
+            world.timeline.mark(.offsetImported)
+        }
+    }
+
+    private func checkOffsets(of topic: ClusterState.Topic, _ original: SimulatedSource.Topic)
+        throws(Convergence.Difference)
+    {
+        let found = offsets.filter { $0.place.topic == topic.id.number }
+        for group in SimulatedSource.groups {
+            for (number, log) in original.logs.enumerated()
+            where topic.mirror?.stop(of: number)?.kind != .diverged {
+                let committed = found.first {
+                    $0.place.group == group && $0.place.partition == number
+                }?.committed
+                guard committed?.metadata != Self.local else { continue }
+                let isMoved =
+                    localCommits.contains(topic.id) && group == SimulatedSource.groups[1]
+                    && number == 0
+                guard let wanted = original.commits[group]?[number],
+                    committed?.offset.rawValue != min(wanted.offset, log.end) || isMoved,
+                    !mayHaveLost
+                else { continue }
+                throw Convergence.Difference(
+                    text:
+                        "\(group) has offset \(committed?.offset ?? -1) in \(topic.name)-\(number), not \(wanted.offset)"
+                )
+            }
+        }
+    }
+
+    // MARK: At rest
+
+    /// Throws until each partition has all that its source has, or has stopped.
+    func checkCaughtUp() throws(Convergence.Difference) {
+        func expect(_ holds: Bool, _ text: String) throws(Convergence.Difference) {
+            if !holds { throw Convergence.Difference(text: text) }
+        }
+        for original in source.topics {
+            guard let topic = state.topic(original.name) else {
+                throw Convergence.Difference(text: "\(original.name) is not mirrored")
+            }
+            guard let mirror = topic.mirror, topic.isMirror else { continue }
+            try expect(mirror.phase == .copying, "the promotion of \(topic.name) does not end")
+            guard self.original(of: topic) === original else {
+                try expect(
+                    mirror.stops.first.map { $0.partition == nil } == true,
+                    "the recreation of \(topic.name) is not noticed")
+                continue
+            }
+            try expect(
+                topic.partitionCount == original.logs.count, "\(topic.name) lacks partitions")
+            try expect(
+                mirror.settings.contains {
+                    $0.name == "segment.ms" && $0.value == "\(original.segmentTime)"
+                }, "\(topic.name) lacks a setting")
+            for (number, log) in original.logs.enumerated()
+            where mirror.stop(of: number)?.holds != true {
+                for replica in replicas(of: GroupID(topic: topic.id, partition: number)) {
+                    // A loss may have taken the promotion of a log that is sealed.
+                    guard !mayHaveLost || replica.log.mirrorMark?.phase ?? .copying == .copying
+                    else { continue }
+                    try expect(
+                        replica.log.highWatermark.rawValue == log.end,
+                        "\(replica.name) ends at \(replica.log.highWatermark), not \(log.end)")
+                    try expect(
+                        replica.log.lastStableOffset.rawValue == log.end,
+                        "a transaction hangs in \(replica.name)")
+                    try expect(
+                        replica.log.logStartOffset.rawValue == log.start
+                            || topic.mirrorSettings?.followsSource != true,
+                        "\(replica.name) starts at \(replica.log.logStartOffset), not \(log.start)")
+                }
+            }
+            try checkOffsets(of: topic, original)
+        }
+        try Convergence(world).checkRest()
+    }
+
+    func checkContent() {
+        notePromotions()
+        checkImports()
+        for topic in topics where world.timeline.failure == nil {
+            guard let mirror = mirrored[topic.id], let original = original(of: topic) else {
+                continue
+            }
+            do throws(Convergence.Difference) {
+                for number in 0..<topic.partitionCount {
+                    try checkStop(mirror.stop(of: number), of: topic, original, number)
+                    for replica in replicas(of: GroupID(topic: topic.id, partition: number)) {
+                        try check(replica, mirror, original, original.logs[number])
+                    }
+                }
+                guard let promotion = mirror.promotion else { continue }
+                world.timeline.mark(promotion.isForced ? .promotionForced : .mirrorPromoted)
+                if !promotion.isForced, original.isLeft { try checkOffsets(of: topic, original) }
+            } catch {
+                world.timeline.fail(error.text)
+            }
+        }
+    }
+
+    private func checkStop(
+        _ stop: MirrorStop?, of topic: ClusterState.Topic, _ original: SimulatedSource.Topic,
+        _ number: Int
+    ) throws(Convergence.Difference) {
+        guard let stop else { return }
+        let (isJustified, mark): (Bool, ServersMark) =
+            switch stop.kind {
+            case .diverged:
+                (
+                    original.logs[number].isForked || source.replaced.contains { $0 === original },
+                    .mirrorDiverged
+                )
+            case .stale: (original.tombstoneRetention != nil, .mirrorStale)
+            case .overtaken: (original.logs[number].start > stop.offset, .mirrorOvertaken)
+            }
+        world.timeline.mark(mark)
+        guard isJustified else {
+            throw Convergence.Difference(
+                text: "\(topic.name)-\(number) is \(stop.kind) without a cause: \(stop.reason)")
+        }
+    }
+
+    /// The records of a replica that a kind of reader gets.
+    private func entries(of replica: Replica, _ isolation: Isolation) throws(Convergence.Difference)
+        -> [Entry]
+    {
+        let log = replica.wholeLog.limited(to: isolation)
+        var (next, found) = (log.logStartOffset, [Entry]())
+        while next < log.highWatermark {
+            guard let batches = try? log.read(from: next, bytesMax: 1 << 20),
+                batches.nextOffset > next
+            else {
+                throw Convergence.Difference(
+                    text: "offset \(next) of \(replica.name) cannot be read")
+            }
+            for (record, _) in batches.filtered(for: isolation).records where record.offset >= next
+            {
+                let serial = record.value?.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+                found.append(
+                    Entry(
+                        offset: record.offset.rawValue, key: record.key?.first ?? 0, serial: serial)
+                )
+            }
+            next = batches.nextOffset
+        }
+        return found
+    }
+
+    private func check(
+        _ replica: Replica, _ mirror: MirroredTopic, _ original: SimulatedSource.Topic,
+        _ log: SourceLog
+    ) throws(Convergence.Difference) {
+        func expect(_ holds: Bool, _ text: @autoclosure () -> String) throws(Convergence.Difference)
+        {
+            if !holds { throw Convergence.Difference(text: "\(replica.name) \(text())") }
+        }
+        let (all, visible) = (
+            try entries(of: replica, .uncommitted), try entries(of: replica, .committed)
+        )
+        let copied = all.filter { $0.serial ?? 0 < Self.firstLocalSerial }
+        let fork = copied.compactMap { $0.serial.flatMap { log.lost[$0] } }.min()
+        try expect(
+            copied.allSatisfy { $0.serial ?? 0 < fork ?? .max },
+            "continues a history that the source has lost")
+        let isIntact = !mayHaveLost && !world.records.mayHaveLostRecords(replica.group)
+        for entry in acknowledged[replica.group] ?? [] where isIntact {
+            try expect(visible.contains(entry), "has lost the new record at offset \(entry.offset)")
+            let passed = offsets.first {
+                $0.place.topic == replica.group.topic.number
+                    && $0.place.partition == replica.group.partition
+                    && $0.committed.importRound > 0 && $0.committed.offset.rawValue > entry.offset
+            }
+            try expect(
+                passed == nil, "has a new record at \(entry.offset), below an imported offset")
+        }
+        let stop = mirror.stop(of: Int(replica.group.partition))
+        let isCut =
+            stop?.holds == true || mirror.promotion?.isForced == true
+            || !isIntact && mirror.promotion != nil
+        guard !log.isForked || !isCut else { return }
+        let (actual, expected) = (
+            visible.filter { $0.serial ?? 0 < Self.firstLocalSerial }, log.committed
+        )
+        if let stray = actual.first(where: { !expected.contains($0) }) {
+            try expect(false, "has \(stray), which the source has not committed")
+        }
+        guard !isCut else { return }
+        if mirror.promotion != nil {
+            try expect(original.isLeft, "was promoted beside clients at the source")
+        }
+        guard original.tombstoneRetention == nil else {
+            guard stop == nil, !world.hasClockJumped, replica.log.mirrorMark != nil,
+                !accepted.contains(replica.group)
+            else { return }
+            return try expect(
+                Self.values(actual) == Self.values(expected),
+                "has the values \(Self.values(actual)), not \(Self.values(expected))")
+        }
+        let hasMissed = replica.log.mirrorMark?.missed.isEmpty == false
+        if hasMissed { world.timeline.mark(.mirrorMissed) }
+        let first = max(
+            replica.log.logStartOffset.rawValue,
+            hasMissed ? log.start : min(log.start, copied.first?.offset ?? .max))
+        if let missing = expected.first(where: { $0.offset >= first && !actual.contains($0) }) {
+            try expect(false, "lacks \(missing)")
+        }
+    }
+
+    /// The partitions that have continued after a loss.
+    private var accepted: Set<GroupID> = []
+
+    /// Takes a committed state.
+    func note(_ state: ClusterState) {
+        for topic in state.topics {
+            for stop in topic.mirror?.stops ?? [] where !stop.holds {
+                accepted.insert(GroupID(topic: topic.id, partition: Int(stop.partition ?? 0)))
+            }
+        }
+    }
+
+    /// The last value of each key.
+    private static func values(_ entries: [Entry]) -> [UInt32?] {
+        (0...5).map { key in entries.last { $0.key == key }?.serial }
+    }
+}

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+internal import ClusterCore
+internal import ControlCore
+internal import Faults
+internal import GroupCore
+internal import HostCore
+internal import MirrorCore
+internal import Records
+internal import Replication
+internal import SimulatedDisk
+internal import SimulationCore
+
+/// An operator who mirrors a ``SimulatedSource`` and promotes its topics, and clients that come too early.
+final class MirrorWorkload {
+    let source: SimulatedSource
+    let brokers: SourceBrokers
+    let ledger: MirrorLedger
+
+    private unowned let world: World
+    private var random: SplitMix64
+    /// The share of the operator's acts that promote a topic.
+    private let promotePercent: Int
+    private var writeCount: UInt32 = 0
+
+    init(in world: World) {
+        (self.world, random) = (world, world.random.fork())
+        source = SimulatedSource(in: world, random: random.fork())
+        brokers = SourceBrokers(of: source, in: world, random: random.fork())
+        ledger = MirrorLedger(of: source, in: world)
+        promotePercent = random.pick([0, 5, 15])
+        keepUp()
+    }
+
+    /// Whether a replica belongs to a topic of the source, which only the ``MirrorLedger`` judges.
+    static func owns(_ name: String) -> Bool { ["m0", "m1", "m2"].contains { name.hasPrefix($0) } }
+
+    private var state: ClusterState { world.history.state }
+    private var topics: [ClusterState.Topic] { state.topics.filter { Self.owns($0.name) } }
+
+    private func keepUp() {
+        world.timeline.after(1 + random.exponential(mean: 250)) { [self] in
+            ledger.checkImports()
+            guard !world.isCalm else { return }
+            if state.mirrors.isEmpty { add() } else { act() }
+            keepUp()
+        }
+    }
+
+    /// Sends a command to a random server, if any runs.
+    private func command<Value>(
+        _ name: String, _ run: @escaping (MirrorCommands, @escaping Completion<Value>) -> Void,
+        then reply: @escaping (Value) -> Void = { _ in }
+    ) {
+        guard !world.running.isEmpty else { return }
+        let process = random.pick(world.running)
+        process.trace("is asked to \(name)")
+        process.mirrors?.submit { node in
+            run(node.commands) { result in
+                switch result {
+                case .success(let value): reply(value)
+                case .failure(let fault): process.trace("\(name) fails: \(fault)")
+                }
+            }
+        }
+    }
+
+    private func add() {
+        command("add the mirror") {
+            $0.add(SimulatedSource.name, topics: ["m*"], groups: ["s*"], isDryRun: false, then: $1)
+        }
+    }
+
+    private func act() {
+        guard !topics.isEmpty else { return }
+        let (topic, name) = (random.pick(topics), SimulatedSource.name)
+        guard !random.happens(percent: promotePercent) else {
+            return promote(topic, isForced: random.happens(percent: 50))
+        }
+        switch random.time(0...19) {
+        case 0: command("pause") { $0.pause(name, then: $1) }
+        case 1...3:
+            command("resume") { [accepts = random.happens(percent: 50)] in
+                $0.resume(name, accepts: accepts, then: $1)
+            }
+        case 4: command("sync") { $0.sync(name, groups: ["s0"], then: $1) }
+        case 5: commit(in: topic)
+        case 6: configure(topic)
+        case 7 where topic.mirror?.stops.contains(where: \.holds) == true:
+            world.request("delete \(topic.name)", &random) {
+                $0.topics.delete(topic.name, id: topic.id, then: $1)
+            }
+        case 8, 9:
+            end(
+                in: GroupID(
+                    topic: topic.id, partition: random.pick(Array(0..<topic.partitionCount))))
+        default:
+            write(
+                to: GroupID(
+                    topic: topic.id, partition: random.pick(Array(0..<topic.partitionCount))))
+        }
+    }
+
+    private func configure(_ topic: ClusterState.Topic) {
+        let isTiered = topic.mirror?.tombstoneRetention == nil && random.happens(percent: 70)
+        let settings =
+            (isTiered ? world.plan.remote?.settings(&random) : nil) ?? [
+                TopicOverride(name: "retention.ms", value: "7200000")
+            ]
+        world.request("configure \(topic.name) \(settings.text)", &random) {
+            node, done throws(Fault) in
+            try node.topics.configure(topic.name, set: settings, reset: [], then: done)
+        }
+    }
+
+    private func promote(_ topic: ClusterState.Topic, isForced: Bool) {
+        // An operator who forgets the clients at the source is refused.
+        if !isForced, world.isCalm || random.happens(percent: 80),
+            let original = source.topics.first(where: { $0.name == topic.name })
+        {
+            source.leave(original)
+        }
+        let gap: Int64 = isForced ? random.pick([0, 0, 5, 1 << 33]) : 0
+        command("promote \(topic.name), forced: \(isForced)") {
+            $0.promote([topic.name], isForced: isForced, gap: gap, isDryRun: false, then: $1)
+        }
+    }
+
+    // MARK: Clients
+
+    private func leader(of group: GroupID) -> ServerProcess? {
+        world.running.first { $0.shards.replica(of: group)?.isReady == true }
+    }
+
+    /// Writes as a producer with an id and a sequence number of the source, past the check of the topic's phase.
+    private func write(to group: GroupID) {
+        writeCount += 1
+        let (serial, isFirst) = (
+            MirrorLedger.firstLocalSerial + writeCount, !ledger.hasWritten(to: group)
+        )
+        var (builder, value) = (BatchBuilder(), [UInt8]())
+        value.appendBigEndian(serial)
+        guard let process = leader(of: group) else { return }
+        builder.append(key: [9] + value, value: value, timestamp: process.time.wall)
+        let batch = builder.finish()
+        // Only until one such batch may be stored: another would be its duplicate.
+        if isFirst {
+            BatchHeader.number(batch.mutableBytes, producerID: 2, epoch: 0, baseSequence: 0)
+        }
+        ledger.noteWrite(to: group, isUnderWay: true)
+        process.shards.thread(of: group).append(batch, to: group) { [ledger] result in
+            switch result {
+            case .success(let appended): ledger.note(appended, serial: serial, in: group)
+            case .failure(let fault):
+                if isFirst, fault.code != .notLeader {
+                    ledger.noteWrite(to: group, isUnderWay: false)
+                }
+            }
+        }
+    }
+
+    /// Ends the transaction of a producer here whose id the source uses too.
+    private func end(in group: GroupID) {
+        guard let process = leader(of: group) else { return }
+        let producer = ProducerIdentity(id: random.pick([0, 1]), epoch: 0)
+        let transaction = TransactionIdentity(
+            id: .unknown, producer: producer, ticket: TransactionTicket(7))
+        process.shards.thread(of: group).append(
+            TransactionOutcome.abort.marker(of: producer, at: process.time.wall), to: group,
+            as: .marker(transaction)
+        ) { _ in }
+    }
+
+    /// Commits as a consumer that has moved.
+    private func commit(in topic: ClusterState.Topic) {
+        let group = SimulatedSource.groups[1]
+        let entry = OffsetCommit.Entry(
+            topic: topic.name, topicID: topic.id.number, partition: 0, offset: 3,
+            metadata: MirrorLedger.local)
+        for process in world.running where process.control.catalog.contains(topic.id) {
+            let log = CoordinatorHost.log(of: group, hasPeers: process.hasPeers)
+            process.coordinators.request(
+                .offsetCommit(OffsetCommit(groupID: group, entries: [entry])), of: log
+            ) { [ledger] response, _ in
+                if case .offsetCommit(let answer)? = response, answer.errors == [nil] {
+                    ledger.noteLocalCommit(in: topic.id)
+                }
+            }
+        }
+    }
+
+    // MARK: After the faults
+
+    /// Has the mirror catch up, promotes all its topics, writes to them, and removes it.
+    func finish(waiting wait: RemoteProbe.Wait) {
+        wait("after the faults") { [self] () throws(Convergence.Difference) in
+            if state.mirrors.isEmpty { add() }
+            if state.mirrors.first?.isPaused == true {
+                command("resume") { $0.resume(SimulatedSource.name, accepts: false, then: $1) }
+            }
+            try ledger.checkCaughtUp()
+        }
+        ledger.checkContent()
+        wait("after a promotion") { [self] () throws(Convergence.Difference) in
+            for topic in topics where topic.mirror?.phase == .copying {
+                promote(topic, isForced: topic.mirror?.stops.contains(where: \.holds) == true)
+            }
+            if let topic = topics.first(where: \.isMirror) {
+                throw Convergence.Difference(text: "\(topic.name) is not promoted")
+            }
+        }
+        wait("after a promotion") { [self] () throws(Convergence.Difference) in
+            let groups = topics.flatMap { topic in
+                (0..<topic.partitionCount).map { GroupID(topic: topic.id, partition: $0) }
+            }
+            let unwritten = groups.filter { !ledger.hasAcknowledged(in: $0) }
+            for group in unwritten { write(to: group) }
+            guard unwritten.isEmpty else {
+                throw Convergence.Difference(text: "a promoted topic takes no records")
+            }
+        }
+        wait("after a promotion") { [self] () throws(Convergence.Difference) in
+            guard !state.mirrors.isEmpty else { return try Convergence(world).checkRest() }
+            ledger.notePromotions()
+            command("remove") { $0.remove(SimulatedSource.name, deletesTopics: false, then: $1) }
+            throw Convergence.Difference(text: "the mirror is not removed")
+        }
+        ledger.checkContent()
+    }
+}
