@@ -35,7 +35,7 @@ extension ScramCredential {
             SymmetricKey(data: saltedPassword), salt: salt, iterations: iterations, mechanism)
     }
 
-    private init(
+    init(
         _ saltedPassword: SymmetricKey, salt: [UInt8], iterations: Int, _ mechanism: ScramMechanism
     ) {
         let clientKey = mechanism.code(of: Array("Client Key".utf8), key: saltedPassword)
@@ -95,7 +95,7 @@ extension ScramMechanism {
     }
 
     /// The function HMAC.
-    fileprivate func code(of bytes: [UInt8], key: SymmetricKey) -> [UInt8] {
+    func code(of bytes: [UInt8], key: SymmetricKey) -> [UInt8] {
         switch self {
         case .sha256: Array(HMAC<SHA256>.authenticationCode(for: bytes, using: key))
         case .sha512: Array(HMAC<SHA512>.authenticationCode(for: bytes, using: key))
@@ -103,7 +103,7 @@ extension ScramMechanism {
     }
 
     /// The function Hi, which is PBKDF2 with one block.
-    fileprivate func saltedPassword(
+    func saltedPassword(
         _ password: [UInt8], salt: [UInt8], iterations: Int
     ) -> SymmetricKey {
         precondition(!password.isEmpty, "a password has at least one byte")
