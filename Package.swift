@@ -326,6 +326,7 @@ let package = Package(
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
                 "Issuers", "Tokens", "Peers", "HostCore", "ObjectStore", "Buckets",
+                "KafkaClient", "MirrorCore",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -337,6 +338,12 @@ let package = Package(
             "Protocols/Sasl", ["AccessCore", "Bytes", crypto, cryptoExtras], settings: pure),
         module("Protocols/Tokens", ["AccessCore", "Bytes"], settings: pure),
         module("Protocols/KafkaProtocol", ["Bytes"], settings: pure),
+        module(
+            "Protocols/KafkaClient",
+            [
+                "MirrorCore", "PartitionRuntime", "KafkaProtocol", "Sasl", "Tokens", "AccessCore",
+                "Encryption", "Faults", "Bytes", nioCore, nioPosix, deque,
+            ]),
         module(
             "Protocols/KafkaService",
             [

@@ -12,9 +12,15 @@ internal import NIOSSL
 /// TLS of the connections to servers.
 public struct TLSClient: Sendable {
     private let contexts: TLSContexts
+    private let name: TLSProtocol
 
     /// TLS with contexts that were made for ``TLSSide/client``.
-    public init(_ contexts: TLSContexts) { self.contexts = contexts }
+    public init(_ contexts: TLSContexts) { self.init(contexts, speaking: .grpc) }
+
+    /// TLS for another protocol than gRPC.
+    package init(_ contexts: TLSContexts, speaking name: TLSProtocol) {
+        (self.contexts, self.name) = (contexts, name)
+    }
 
     /// A function that adds TLS to a new connection, in front of its other handlers.
     ///
@@ -26,10 +32,10 @@ public struct TLSClient: Sendable {
     public func connector(
         to host: String?, report: @escaping @Sendable (String?) -> Void
     ) -> @Sendable (any Channel) -> EventLoopFuture<Void> {
-        { [contexts] connection in
+        { [contexts, name] connection in
             connection.eventLoop.makeCompletedFuture {
                 let tls = try NIOSSLClientHandler(
-                    context: contexts.context(for: .grpc), serverHostname: host)
+                    context: contexts.context(for: name), serverHostname: host)
                 try connection.pipeline.syncOperations.addHandlers(
                     [tls, TLSReport(certificateEnd: contexts.certificateEnd, report)],
                     position: .first)
