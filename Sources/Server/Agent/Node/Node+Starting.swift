@@ -7,6 +7,7 @@ internal import Encryption
 internal import Faults
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
+internal import KafkaClient
 internal import LogService
 internal import Logging
 internal import Meters
@@ -48,6 +49,7 @@ extension Node {
         var cluster: NodeCluster?
         var traces: NodeTraces?
         var remote: RemoteStorage.Access?
+        let sources = preparation.sources.mapValues { KafkaClient($0) }
         do throws(Fault) {
             if let address = addresses.peers {
                 let entrance = ClusterEntrance(
@@ -70,7 +72,8 @@ extension Node {
             let broker = try await BlockingWork.run { [brokerSettings, remote] () throws(Fault) in
                 try Broker.open(
                     store, settings: brokerSettings, logger: logger, link: links, gossip: gossip,
-                    members: servers, meters: meters, traces: spans.recorder, remote: remote)
+                    members: servers, meters: meters, traces: spans.recorder, remote: remote,
+                    sources: sources)
             }
             preparation.tls?.refuseKeys(of: broker)
             return NodeParts(
@@ -79,6 +82,7 @@ extension Node {
                 localSocket: preparation.localSocket, logger: logger)
         } catch {
             remote?.close()
+            for source in sources.values { await source.close() }
             await gossip?.cut()
             await cluster?.close()
             await traces?.finish()

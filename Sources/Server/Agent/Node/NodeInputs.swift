@@ -2,6 +2,7 @@
 
 internal import Encryption
 internal import Faults
+internal import KafkaClient
 internal import Logging
 
 /// The names and files that a node's settings refer to, looked up and read.
@@ -19,6 +20,8 @@ struct NodeInputs: Sendable {
     /// The lines of Casbin's policy that its model ignores.
     let ignoredPolicyLines: Result<[Int], Fault>
     let issuerFiles: Result<Void, Fault>
+    /// The sources of mirrors, by name.
+    let sources: Result<[String: SourceAccess], Fault>
 
     /// Blocks.
     init(_ settings: Settings, logger: Logger) {
@@ -30,6 +33,14 @@ struct NodeInputs: Sendable {
         tls = Result { () throws(Fault) in try Self.tls(settings, logger) }
         collectorHeaders = Result { () throws(Fault) in try CollectorHeaders(settings.telemetry) }
         issuerFiles = Result { () throws(Fault) in try settings.tokens.checkFiles() }
+        sources = Result { () throws(Fault) in
+            var sources: [String: SourceAccess] = [:]
+            for source in settings.sources {
+                sources[source.name] = try source.access(
+                    memoryBytes: settings.bytesPerSource, logger: logger)
+            }
+            return sources
+        }
         ignoredPolicyLines = Result { () throws(Fault) in
             let casbin = settings.casbin
             guard !casbin.policy.isEmpty else { return [] }
@@ -42,6 +53,7 @@ struct NodeInputs: Sendable {
         let results = [
             addresses.map { _ in }, gossip.map { _ in }, keys.map { _ in }, tls.map { _ in },
             collectorHeaders.map { _ in }, ignoredPolicyLines.map { _ in }, issuerFiles,
+            sources.map { _ in },
         ]
         return results.reduce(into: []) { faults, result in
             if case .failure(let fault) = result, !faults.contains(fault) { faults.append(fault) }

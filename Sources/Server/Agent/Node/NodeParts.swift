@@ -6,6 +6,7 @@ internal import Disk
 internal import Encryption
 internal import Faults
 internal import Issuers
+internal import KafkaClient
 internal import LogService
 internal import Logging
 internal import PosixDisk
@@ -25,6 +26,8 @@ struct NodePreparation: Sendable {
     var damage: Fault?
     /// The headers for the collector of spans.
     var collectorHeaders: CollectorHeaders
+    /// The sources of mirrors, by name.
+    var sources: [String: SourceAccess]
     /// `nil` for a server without it.
     var localSocket: LocalSocket?
 
@@ -37,6 +40,7 @@ struct NodePreparation: Sendable {
         keys = try inputs.keys.get()
         tls = try inputs.tls.get()
         collectorHeaders = try inputs.collectorHeaders.get()
+        sources = try inputs.sources.get()
         store = try ServerStore(settings.dataDirectory, on: fileSystem)
         if store.membership != nil { try NodeInputs.checkMember(settings) }
         // The data directories of simulated disks are not in the machine's file system.

@@ -49,8 +49,9 @@ public struct LoadedSettings: Sendable, Equatable {
         }
         settings.memory.limit = max((whole >> 20) << 20, SettingsTable.memoryLimits.lowerBound)
         let limit = max(whole / serverCount, SettingsTable.memoryLimits.lowerBound)
-        // The cache of a bucket is taken from all other budgets alike.
-        let rest = max(limit / 2, limit - settings.remoteCacheBytes / 7 * 8)
+        // The cache of a bucket and the memory of mirrors are taken from all other budgets alike.
+        let rest = max(
+            limit / 2, limit - (settings.remoteCacheBytes + settings.mirrorBytes) / 7 * 8)
         for definition in SettingsTable.definitions where !set.contains(definition.key) {
             if let share = definition.share {
                 settings[keyPath: share.path] = share.size(of: rest)
@@ -84,7 +85,9 @@ public struct LoadedSettings: Sendable, Equatable {
     var memoryWarning: String? {
         let shares = SettingsTable.definitions.compactMap(\.share)
         let (sum, limit) = (
-            shares.reduce(settings.remoteCacheBytes) { $0 + settings[keyPath: $1.path] },
+            shares.reduce(settings.remoteCacheBytes + settings.mirrorBytes) {
+                $0 + settings[keyPath: $1.path]
+            },
             settings.memory.limit
         )
         guard limit > 0, sum > limit / 8 * 7 else { return nil }

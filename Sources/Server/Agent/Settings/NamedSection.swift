@@ -5,7 +5,9 @@ struct NamedSection: Sendable {
     /// The valid names; each has exactly one spelling as a part of a variable.
     static let nameRange = "a lowercase letter, then up to 31 characters of a-z 0-9 -"
 
-    static let all = [SettingsTable.namedKafkaSection, SettingsTable.issuerSection]
+    static let all = [
+        SettingsTable.namedKafkaSection, SettingsTable.issuerSection, SettingsTable.sourceSection,
+    ]
 
     let title: String
     /// The thing that has a name, at the beginning of a sentence.

@@ -72,6 +72,10 @@ public struct Settings: Sendable, Equatable {
     public var telemetry = TelemetrySettings()
     /// The values of `remote.*`, which count only with a bucket.
     var remoteValues = RemoteSettings()
+    /// The clusters that mirrors can copy from, sorted by name.
+    var sources: [SourceSettings] = []
+    /// The bytes of memory for the responses of all sources; `nil` for a part of `memory.limit`.
+    var mirrorMemory: Int?
     /// How long a stop may take.
     public var shutdownGrace = Duration.seconds(10)
     /// How long a server that is asked to stop keeps serving while a majority needs it; 0 for no wait.
@@ -320,6 +324,7 @@ extension Settings {
         broker.copyBytesPerSecond = copyBytesPerSecond
         broker.featureLevelMax = featureLevelMax
         broker.memory = memory
+        broker.mirrors = mirrors
         broker.points.interval = remoteValues.pointInterval.milliseconds
         broker.points.count = remoteValues.pointsKept
         broker.sharedSettings = SharedSettings(shared)

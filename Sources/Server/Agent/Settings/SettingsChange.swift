@@ -30,6 +30,10 @@ struct SettingsChange {
         for definition in issuers.flatMap(SettingsTable.issuerSection.definitions) {
             compare(definition, with: next, applies: false)
         }
+        let sources = Set((running.sources + next.sources).map(\.name)).sorted()
+        for definition in sources.flatMap(SettingsTable.sourceSection.definitions) {
+            compare(definition, with: next, applies: false)
+        }
     }
 
     /// The reasons to refuse the change: valid settings may rely on a part that needs a restart.

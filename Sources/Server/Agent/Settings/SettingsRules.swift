@@ -315,7 +315,7 @@ enum SettingsRules {
     static func broken(in loaded: LoadedSettings) -> [Fault] {
         let all =
             rules + namedKafka(in: loaded) + issuers(in: loaded.settings)
-            + remote(in: loaded.settings)
+            + remote(in: loaded.settings) + sources(in: loaded.settings)
         return all.filter { !$0.holds(loaded.settings) }.map { rule in
             let values = rule.keys.compactMap { key in
                 loaded.entries.first { $0.key == key }

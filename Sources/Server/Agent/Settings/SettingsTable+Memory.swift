@@ -79,5 +79,21 @@ extension SettingsTable {
                 Memory for transactional ids, at 1 KiB each, divided like memory.groups. It lowers \
                 kafka.transactions.ids if that does not fit, unless only that one is set.
                 """),
+        SettingDefinition(
+            "memory.mirrors", \.mirrorMemory, range: "size, 1MiB to 64TiB, or auto",
+            about: """
+                Memory for the responses of mirror.sources, divided evenly among them; a server \
+                without sources takes none. A fetch asks for an eighth of a source's part, and at \
+                most 8MiB; a larger batch is still copied. With auto it is 1/16 of memory.limit, \
+                at most 256MiB.
+                """,
+            render: { $0.map(SettingText.text(bytes:)) ?? "auto" },
+            parse: { text in
+                guard text.lowercased() != "auto" else { return .some(nil) }
+                guard let bytes = SettingText.bytes(text), budgetSizes.contains(bytes) else {
+                    return nil
+                }
+                return bytes
+            }),
     ]
 }

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Encryption
+internal import Faults
+internal import Issuers
+internal import KafkaClient
+internal import Logging
+internal import NIOSSL
+internal import Sasl
+internal import Tokens
+
+extension SourceSettings {
+    /// Reads the files that the settings name, which blocks; connects to nothing.
+    func access(memoryBytes: Int, logger: Logger) throws(Fault) -> SourceAccess {
+        var tls: TLSContexts?
+        do throws(Fault) {
+            if usesTLS { tls = try TLSContexts(tlsFiles, for: .client, logger: logger) }
+        } catch {
+            throw Fault(error.code, "\(key("tls")): \(error.message)", hint: error.hint)
+        }
+        // The library's error says no more than this.
+        guard
+            issuerAuthorities.isEmpty
+                || (try? NIOSSLCertificate.fromPEMFile(issuerAuthorities)) != nil
+        else {
+            throw Fault(
+                .certificateUnusable,
+                "\(key("oauth.ca")): cannot read PEM certificates from \(issuerAuthorities)")
+        }
+        if mechanism != nil { _ = try readPassword() }
+        let login = mechanism.map {
+            SourceAccess.Login($0, user: user) {
+                do throws(Fault) {
+                    return .success(try await secret())
+                } catch {
+                    return .failure(error)
+                }
+            }
+        }
+        return SourceAccess(bootstrap: bootstrap, tls: tls, login: login, memoryBytes: memoryBytes)
+    }
+
+    /// The content of `sasl.password_file` without line breaks at its end; blocks.
+    func readPassword() throws(Fault) -> String {
+        let file = SecretFile(
+            path: passwordFile, key: key("sasl.password_file"),
+            hint: "Write only the password into a file that the server's user can read.")
+        var password = try file.readText()
+        while let last = password.last, last == "\n" || last == "\r\n" { password.removeLast() }
+        guard !password.isEmpty else { throw file.refusal("is empty") }
+        guard !password.utf8.contains(0) else { throw file.refusal("contains a NUL byte") }
+        return password
+    }
+
+    /// The current password, or with OAUTHBEARER a new token.
+    private func secret() async throws(Fault) -> String {
+        let password = try await BlockingWork.run { () throws(Fault) in try readPassword() }
+        guard mechanism == .oauthBearer else { return password }
+        var issuer = IssuerSettings(name: name)
+        (issuer.url, issuer.authorities) = (issuerURL, issuerAuthorities)
+        do throws(IssuerError) {
+            let client = try await OAuthClient(of: issuer, id: user, secret: password)
+            return try await client.logIn(scope: scope).token
+        } catch {
+            throw Fault(.notAuthenticated, "\(key("oauth.issuer")) gave no token: \(error.reason)")
+        }
+    }
+}
