@@ -17,7 +17,7 @@ internal import NIOPosix
 /// The connections to one source: for each address, one for fetches and one for other requests.
 ///
 /// Any thread may call. Unchecked `Sendable`: only the event loop touches the variables.
-package final class KafkaClient: SourceLink, @unchecked Sendable {
+package final class KafkaClient: @unchecked Sendable {
     private struct Route: Hashable, Sendable {
         /// `nil` for any bootstrap server.
         var address: SourceAddress?

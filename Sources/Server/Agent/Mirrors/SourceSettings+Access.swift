@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Encryption
 internal import Faults
 internal import Issuers
@@ -8,6 +9,8 @@ internal import Logging
 internal import NIOSSL
 internal import Sasl
 internal import Tokens
+
+extension KafkaClient: SourceLink {}
 
 extension SourceSettings {
     /// Reads the files that the settings name, which blocks; connects to nothing.
