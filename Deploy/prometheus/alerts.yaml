@@ -321,6 +321,27 @@ groups:
             The newest restore point is older than three times remote.point.interval, or lacks the recent records of a
             partition. `cordwood remote status` shows failures and the upload backlog.
 
+      - alert: CordwoodMirrorStopped
+        expr: sum by (job, mirror, topic) (cordwood_mirror_stopped_partitions) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Mirror {{ $labels.mirror }} does not copy {{ $value }} partitions of {{ $labels.topic }}
+          description: >-
+            The partitions wait for an operator, or their fetches keep failing. `cordwood mirror status` shows the reasons.
+
+      - alert: CordwoodMirrorLags
+        expr: max by (job, mirror, topic) (cordwood_mirror_lag_seconds) > 300
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}
+          description: >-
+            A forced promotion would lose the records of this period. That is expected during the first copy and in a
+            pause. `cordwood mirror status` shows the progress; mirror.sources.NAME.rate limits the speed.
+
       - alert: CordwoodCertificateEnds
         expr: cordwood_certificate_expiry_timestamp_seconds - time() < 7 * 86400
         labels:

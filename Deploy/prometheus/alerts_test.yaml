@@ -526,6 +526,30 @@ tests:
           - labels: ALERTS{alertname="CordwoodCertificateEnds", alertstate="firing", severity="warning", job="cordwood", instance="one"}
             value: 1
 
+  - name: a mirror's partition stops, and its topic falls behind
+    interval: 1m
+    input_series:
+      - series: cordwood_mirror_stopped_partitions{job="cordwood", instance="one", mirror="old", topic="orders"}
+        values: 1+0x20
+      - series: cordwood_mirror_lag_seconds{job="cordwood", instance="one", mirror="old", topic="orders"}
+        values: 0+60x20
+      - series: cordwood_mirror_lag_seconds{job="cordwood", instance="one", mirror="old", topic="payments"}
+        values: 2+0x20
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodMirrorStopped", alertstate="firing", severity="warning", job="cordwood", mirror="old", topic="orders"}
+            value: 1
+      - expr: ALERTS{alertstate="firing", alertname!="CordwoodMirrorStopped"}
+        eval_time: 17m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodMirrorLags", alertstate="firing", severity="warning", job="cordwood", mirror="old", topic="orders"}
+            value: 1
+
   - name: the bucket fails, and the restore point ages
     interval: 1m
     input_series:

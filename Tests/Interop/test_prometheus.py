@@ -154,8 +154,8 @@ def test_the_queries_of_dashboards_and_alerts_have_data(watched):
     assert len(queries) > 30
     rules = (FOLDER / "alerts.yaml").read_text()
     queries += sorted(set(re.findall(r"\b(?:cordwood|process)_\w+", rules)))
-    # These servers have no bucket; test_tiering.py checks its metrics.
-    for query in (query for query in queries if not re.search(r"cordwood_remote_|remote\.cache", query)):
+    # These servers have no bucket and no mirror; test_tiering.py checks the bucket's metrics.
+    for query in (query for query in queries if not re.search(r"cordwood_(remote|mirror)_|remote\.cache", query)):
         query = re.sub(r"\$(server|topic|group)\b", ".*", query).replace("$__rate_interval", "10s")
         eventually(lambda: watched.prometheus.query(query), 20, f"data for {query}")
 

@@ -232,6 +232,27 @@ extension MetricDefinition {
         "cordwood_remote_bytes_total", .counter, "Bytes sent to or received from the bucket.",
         "direction")
 
+    // MARK: Mirrors
+
+    package static let mirrorLagOffsets = MetricDefinition(
+        "cordwood_mirror_lag_offsets", .gauge,
+        """
+        Offsets by which the partitions that this server leads were behind their source at the last \
+        contact. Like all cordwood_mirror metrics, absent without a mirror.
+        """, "mirror", "topic")
+    package static let mirrorLagSeconds = MetricDefinition(
+        "cordwood_mirror_lag_seconds", .gauge,
+        "Longest time by which a partition that this server leads is behind; also grows without contact.",
+        "mirror", "topic")
+    package static let mirrorStoppedPartitions = MetricDefinition(
+        "cordwood_mirror_stopped_partitions", .gauge,
+        "Partitions that this server leads and that wait for an operator or keep failing.",
+        "mirror", "topic")
+    package static let mirrorImportAge = MetricDefinition(
+        "cordwood_mirror_import_age_seconds", .gauge,
+        "Time since the last complete import of group offsets began. Only on the controller.",
+        "mirror")
+
     // MARK: Limits
 
     package static let memoryLimit = MetricDefinition(
@@ -330,6 +351,7 @@ extension MetricDefinition {
             orphanedTransactions, transactionalIDs, openTransactions, oldestTransactionAge,
             unstableRecords, remoteLossWindow, remotePointInterval, remoteProblems, remoteBacklog,
             remoteRequests, remoteFailedAttempts, remoteBytes,
+            mirrorLagOffsets, mirrorLagSeconds, mirrorStoppedPartitions, mirrorImportAge,
             memoryLimit, budgetSize, budgetUsed, budgetWaiters, limitUsage,
             diskFree, diskSize, diskState,
             certificateEnd, buildInfo, droppedSeries, exportedSpans, droppedSpans, residentMemory,
