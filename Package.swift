@@ -362,7 +362,7 @@ let package = Package(
             "Protocols/LogService",
             [
                 "TransactionCore", "GoAway", "LogAPI", "BrokerRuntime", "Registry", "Schemas",
-                "Tokens", "Threading", "Traces",
+                "Tokens", "Threading", "Traces", "MirrorCore",
                 "Meters", "GroupCore", "ClusterCore", "AccessCore", "CommitLog", "Encryption",
                 "Records", "Faults", "Bytes", grpcCore, grpcTransport, grpcProtobuf, swiftProtobuf,
                 nioCore, http2, hpack, deque, logging,

@@ -26,7 +26,9 @@ METHODS = {
     "cordwood.v1.ClusterService": {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
         "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions",
-        "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir"},
+        "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir",
+        "AddMirror", "ListMirrors", "PauseMirror", "ResumeMirror", "RemoveMirror", "SyncMirror",
+        "PromoteTopics", "ListMirrorRules"},
     "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},
     "cordwood.v1.MemberService": {
         "ListMembers", "WatchMembers", "JoinMembers", "LeaveMembers", "ForceLeave", "SendEvent",

@@ -191,6 +191,110 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "AddMirror" metadata.
+        public enum AddMirror: Sendable {
+            /// Request type for "AddMirror".
+            public typealias Input = Cordwood_V1_AddMirrorRequest
+            /// Response type for "AddMirror".
+            public typealias Output = Cordwood_V1_AddMirrorResponse
+            /// Descriptor for "AddMirror".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "AddMirror",
+                type: .unary
+            )
+        }
+        /// Namespace for "ListMirrors" metadata.
+        public enum ListMirrors: Sendable {
+            /// Request type for "ListMirrors".
+            public typealias Input = Cordwood_V1_ListMirrorsRequest
+            /// Response type for "ListMirrors".
+            public typealias Output = Cordwood_V1_ListMirrorsResponse
+            /// Descriptor for "ListMirrors".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ListMirrors",
+                type: .unary
+            )
+        }
+        /// Namespace for "PauseMirror" metadata.
+        public enum PauseMirror: Sendable {
+            /// Request type for "PauseMirror".
+            public typealias Input = Cordwood_V1_PauseMirrorRequest
+            /// Response type for "PauseMirror".
+            public typealias Output = Cordwood_V1_PauseMirrorResponse
+            /// Descriptor for "PauseMirror".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "PauseMirror",
+                type: .unary
+            )
+        }
+        /// Namespace for "ResumeMirror" metadata.
+        public enum ResumeMirror: Sendable {
+            /// Request type for "ResumeMirror".
+            public typealias Input = Cordwood_V1_ResumeMirrorRequest
+            /// Response type for "ResumeMirror".
+            public typealias Output = Cordwood_V1_ResumeMirrorResponse
+            /// Descriptor for "ResumeMirror".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ResumeMirror",
+                type: .unary
+            )
+        }
+        /// Namespace for "RemoveMirror" metadata.
+        public enum RemoveMirror: Sendable {
+            /// Request type for "RemoveMirror".
+            public typealias Input = Cordwood_V1_RemoveMirrorRequest
+            /// Response type for "RemoveMirror".
+            public typealias Output = Cordwood_V1_RemoveMirrorResponse
+            /// Descriptor for "RemoveMirror".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "RemoveMirror",
+                type: .unary
+            )
+        }
+        /// Namespace for "SyncMirror" metadata.
+        public enum SyncMirror: Sendable {
+            /// Request type for "SyncMirror".
+            public typealias Input = Cordwood_V1_SyncMirrorRequest
+            /// Response type for "SyncMirror".
+            public typealias Output = Cordwood_V1_SyncMirrorResponse
+            /// Descriptor for "SyncMirror".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "SyncMirror",
+                type: .unary
+            )
+        }
+        /// Namespace for "PromoteTopics" metadata.
+        public enum PromoteTopics: Sendable {
+            /// Request type for "PromoteTopics".
+            public typealias Input = Cordwood_V1_PromoteTopicsRequest
+            /// Response type for "PromoteTopics".
+            public typealias Output = Cordwood_V1_PromoteTopicsResponse
+            /// Descriptor for "PromoteTopics".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "PromoteTopics",
+                type: .unary
+            )
+        }
+        /// Namespace for "ListMirrorRules" metadata.
+        public enum ListMirrorRules: Sendable {
+            /// Request type for "ListMirrorRules".
+            public typealias Input = Cordwood_V1_ListMirrorRulesRequest
+            /// Response type for "ListMirrorRules".
+            public typealias Output = Cordwood_V1_ListMirrorRulesResponse
+            /// Descriptor for "ListMirrorRules".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ListMirrorRules",
+                type: .unary
+            )
+        }
         /// Descriptors for all methods in the "cordwood.v1.ClusterService" service.
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             GetClusterStatus.descriptor,
@@ -205,7 +309,15 @@ public enum Cordwood_V1_ClusterService: Sendable {
             ListRestorePoints.descriptor,
             RestoreCluster.descriptor,
             AdoptBucket.descriptor,
-            ReleaseHeir.descriptor
+            ReleaseHeir.descriptor,
+            AddMirror.descriptor,
+            ListMirrors.descriptor,
+            PauseMirror.descriptor,
+            ResumeMirror.descriptor,
+            RemoveMirror.descriptor,
+            SyncMirror.descriptor,
+            PromoteTopics.descriptor,
+            ListMirrorRules.descriptor
         ]
     }
 }
@@ -480,6 +592,152 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReleaseHeirRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse>
+
+        /// Handle the "AddMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+        /// > the source. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_AddMirrorRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_AddMirrorResponse` messages.
+        func addMirror(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_AddMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AddMirrorResponse>
+
+        /// Handle the "ListMirrors" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListMirrorsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListMirrorsResponse` messages.
+        func listMirrors(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListMirrorsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorsResponse>
+
+        /// Handle the "PauseMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Stops copying until the mirror is resumed.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PauseMirrorRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PauseMirrorResponse` messages.
+        func pauseMirror(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PauseMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PauseMirrorResponse>
+
+        /// Handle the "ResumeMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Continues a mirror.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ResumeMirrorRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ResumeMirrorResponse` messages.
+        func resumeMirror(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ResumeMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ResumeMirrorResponse>
+
+        /// Handle the "RemoveMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Removes a mirror. Its promoted topics stay.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_RemoveMirrorRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_RemoveMirrorResponse` messages.
+        func removeMirror(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_RemoveMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RemoveMirrorResponse>
+
+        /// Handle the "SyncMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_SyncMirrorRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_SyncMirrorResponse` messages.
+        func syncMirror(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_SyncMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_SyncMirrorResponse>
+
+        /// Handle the "PromoteTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PromoteTopicsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PromoteTopicsResponse` messages.
+        func promoteTopics(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PromoteTopicsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PromoteTopicsResponse>
+
+        /// Handle the "ListMirrorRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads the access rules of a source. Requires alter on the cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListMirrorRulesRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListMirrorRulesResponse` messages.
+        func listMirrorRules(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorRulesResponse>
     }
 
     /// Service protocol for the "cordwood.v1.ClusterService" service.
@@ -738,6 +996,152 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ReleaseHeirRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>
+
+        /// Handle the "AddMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+        /// > the source. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AddMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_AddMirrorResponse` message.
+        func addMirror(
+            request: GRPCCore.ServerRequest<Cordwood_V1_AddMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AddMirrorResponse>
+
+        /// Handle the "ListMirrors" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListMirrorsResponse` message.
+        func listMirrors(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListMirrorsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorsResponse>
+
+        /// Handle the "PauseMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Stops copying until the mirror is resumed.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PauseMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PauseMirrorResponse` message.
+        func pauseMirror(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PauseMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PauseMirrorResponse>
+
+        /// Handle the "ResumeMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Continues a mirror.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ResumeMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ResumeMirrorResponse` message.
+        func resumeMirror(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ResumeMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ResumeMirrorResponse>
+
+        /// Handle the "RemoveMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Removes a mirror. Its promoted topics stay.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RemoveMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_RemoveMirrorResponse` message.
+        func removeMirror(
+            request: GRPCCore.ServerRequest<Cordwood_V1_RemoveMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RemoveMirrorResponse>
+
+        /// Handle the "SyncMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_SyncMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_SyncMirrorResponse` message.
+        func syncMirror(
+            request: GRPCCore.ServerRequest<Cordwood_V1_SyncMirrorRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_SyncMirrorResponse>
+
+        /// Handle the "PromoteTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PromoteTopicsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PromoteTopicsResponse` message.
+        func promoteTopics(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PromoteTopicsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PromoteTopicsResponse>
+
+        /// Handle the "ListMirrorRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads the access rules of a source. Requires alter on the cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorRulesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListMirrorRulesResponse` message.
+        func listMirrorRules(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse>
     }
 
     /// Simple service protocol for the "cordwood.v1.ClusterService" service.
@@ -994,6 +1398,152 @@ extension Cordwood_V1_ClusterService {
             request: Cordwood_V1_ReleaseHeirRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ReleaseHeirResponse
+
+        /// Handle the "AddMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+        /// > the source. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_AddMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_AddMirrorResponse` to respond with.
+        func addMirror(
+            request: Cordwood_V1_AddMirrorRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_AddMirrorResponse
+
+        /// Handle the "ListMirrors" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListMirrorsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListMirrorsResponse` to respond with.
+        func listMirrors(
+            request: Cordwood_V1_ListMirrorsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListMirrorsResponse
+
+        /// Handle the "PauseMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Stops copying until the mirror is resumed.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PauseMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PauseMirrorResponse` to respond with.
+        func pauseMirror(
+            request: Cordwood_V1_PauseMirrorRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PauseMirrorResponse
+
+        /// Handle the "ResumeMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Continues a mirror.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ResumeMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ResumeMirrorResponse` to respond with.
+        func resumeMirror(
+            request: Cordwood_V1_ResumeMirrorRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ResumeMirrorResponse
+
+        /// Handle the "RemoveMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Removes a mirror. Its promoted topics stay.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_RemoveMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_RemoveMirrorResponse` to respond with.
+        func removeMirror(
+            request: Cordwood_V1_RemoveMirrorRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_RemoveMirrorResponse
+
+        /// Handle the "SyncMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_SyncMirrorRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_SyncMirrorResponse` to respond with.
+        func syncMirror(
+            request: Cordwood_V1_SyncMirrorRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_SyncMirrorResponse
+
+        /// Handle the "PromoteTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PromoteTopicsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PromoteTopicsResponse` to respond with.
+        func promoteTopics(
+            request: Cordwood_V1_PromoteTopicsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PromoteTopicsResponse
+
+        /// Handle the "ListMirrorRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads the access rules of a source. Requires alter on the cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListMirrorRulesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListMirrorRulesResponse` to respond with.
+        func listMirrorRules(
+            request: Cordwood_V1_ListMirrorRulesRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListMirrorRulesResponse
     }
 }
 
@@ -1144,6 +1694,94 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
                 )
             }
         )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.AddMirror.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AddMirrorRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AddMirrorResponse>(),
+            handler: { request, context in
+                try await self.addMirror(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ListMirrors.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListMirrorsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListMirrorsResponse>(),
+            handler: { request, context in
+                try await self.listMirrors(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.PauseMirror.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PauseMirrorRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PauseMirrorResponse>(),
+            handler: { request, context in
+                try await self.pauseMirror(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ResumeMirror.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ResumeMirrorRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ResumeMirrorResponse>(),
+            handler: { request, context in
+                try await self.resumeMirror(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.RemoveMirror.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RemoveMirrorRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RemoveMirrorResponse>(),
+            handler: { request, context in
+                try await self.removeMirror(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.SyncMirror.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_SyncMirrorRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_SyncMirrorResponse>(),
+            handler: { request, context in
+                try await self.syncMirror(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.PromoteTopics.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PromoteTopicsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PromoteTopicsResponse>(),
+            handler: { request, context in
+                try await self.promoteTopics(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ListMirrorRules.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListMirrorRulesRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListMirrorRulesResponse>(),
+            handler: { request, context in
+                try await self.listMirrorRules(
+                    request: request,
+                    context: context
+                )
+            }
+        )
     }
 }
 
@@ -1287,6 +1925,94 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse> {
         let response = try await self.releaseHeir(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func addMirror(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_AddMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AddMirrorResponse> {
+        let response = try await self.addMirror(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func listMirrors(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListMirrorsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorsResponse> {
+        let response = try await self.listMirrors(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func pauseMirror(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PauseMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PauseMirrorResponse> {
+        let response = try await self.pauseMirror(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func resumeMirror(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ResumeMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ResumeMirrorResponse> {
+        let response = try await self.resumeMirror(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func removeMirror(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_RemoveMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RemoveMirrorResponse> {
+        let response = try await self.removeMirror(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func syncMirror(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_SyncMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_SyncMirrorResponse> {
+        let response = try await self.syncMirror(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func promoteTopics(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PromoteTopicsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PromoteTopicsResponse> {
+        let response = try await self.promoteTopics(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func listMirrorRules(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
+        let response = try await self.listMirrorRules(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -1459,6 +2185,110 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>(
             message: try await self.releaseHeir(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func addMirror(
+        request: GRPCCore.ServerRequest<Cordwood_V1_AddMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AddMirrorResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_AddMirrorResponse>(
+            message: try await self.addMirror(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listMirrors(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListMirrorsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListMirrorsResponse>(
+            message: try await self.listMirrors(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func pauseMirror(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PauseMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PauseMirrorResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PauseMirrorResponse>(
+            message: try await self.pauseMirror(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func resumeMirror(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ResumeMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ResumeMirrorResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ResumeMirrorResponse>(
+            message: try await self.resumeMirror(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func removeMirror(
+        request: GRPCCore.ServerRequest<Cordwood_V1_RemoveMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RemoveMirrorResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_RemoveMirrorResponse>(
+            message: try await self.removeMirror(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func syncMirror(
+        request: GRPCCore.ServerRequest<Cordwood_V1_SyncMirrorRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_SyncMirrorResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_SyncMirrorResponse>(
+            message: try await self.syncMirror(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func promoteTopics(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PromoteTopicsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PromoteTopicsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PromoteTopicsResponse>(
+            message: try await self.promoteTopics(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listMirrorRules(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListMirrorRulesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListMirrorRulesResponse>(
+            message: try await self.listMirrorRules(
                 request: request.message,
                 context: context
             ),
@@ -1788,6 +2618,192 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReleaseHeirResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "AddMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+        /// > the source. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AddMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AddMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AddMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func addMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AddMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AddMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AddMirrorResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AddMirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListMirrors" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListMirrorsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListMirrorsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listMirrors<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListMirrorsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListMirrorsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "PauseMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Stops copying until the mirror is resumed.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PauseMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PauseMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PauseMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func pauseMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PauseMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PauseMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PauseMirrorResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PauseMirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ResumeMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Continues a mirror.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ResumeMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ResumeMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ResumeMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func resumeMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ResumeMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ResumeMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ResumeMirrorResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ResumeMirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "RemoveMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Removes a mirror. Its promoted topics stay.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RemoveMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_RemoveMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_RemoveMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func removeMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_RemoveMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_RemoveMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_RemoveMirrorResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RemoveMirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "SyncMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_SyncMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_SyncMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_SyncMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func syncMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_SyncMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_SyncMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_SyncMirrorResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_SyncMirrorResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "PromoteTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PromoteTopicsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PromoteTopicsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PromoteTopicsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func promoteTopics<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PromoteTopicsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PromoteTopicsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PromoteTopicsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PromoteTopicsResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListMirrorRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads the access rules of a source. Requires alter on the cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorRulesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListMirrorRulesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListMirrorRulesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listMirrorRules<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorRulesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListMirrorRulesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListMirrorRulesResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorRulesResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
     }
 
@@ -2263,6 +3279,280 @@ extension Cordwood_V1_ClusterService {
                 onResponse: handleResponse
             )
         }
+
+        /// Call the "AddMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+        /// > the source. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AddMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AddMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AddMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func addMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AddMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AddMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AddMirrorResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AddMirrorResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.AddMirror.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ListMirrors" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+        /// > seconds.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListMirrorsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListMirrorsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listMirrors<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListMirrorsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListMirrorsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ListMirrors.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "PauseMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Stops copying until the mirror is resumed.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PauseMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PauseMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PauseMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func pauseMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PauseMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PauseMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PauseMirrorResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PauseMirrorResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.PauseMirror.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ResumeMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Continues a mirror.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ResumeMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ResumeMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ResumeMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func resumeMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ResumeMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ResumeMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ResumeMirrorResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ResumeMirrorResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ResumeMirror.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "RemoveMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Removes a mirror. Its promoted topics stay.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_RemoveMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_RemoveMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_RemoveMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func removeMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_RemoveMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_RemoveMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_RemoveMirrorResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RemoveMirrorResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.RemoveMirror.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "SyncMirror" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_SyncMirrorRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_SyncMirrorRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_SyncMirrorResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func syncMirror<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_SyncMirrorRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_SyncMirrorRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_SyncMirrorResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_SyncMirrorResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.SyncMirror.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "PromoteTopics" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PromoteTopicsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PromoteTopicsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PromoteTopicsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func promoteTopics<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PromoteTopicsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PromoteTopicsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PromoteTopicsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PromoteTopicsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.PromoteTopics.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ListMirrorRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Reads the access rules of a source. Requires alter on the cluster.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListMirrorRulesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListMirrorRulesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListMirrorRulesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listMirrorRules<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorRulesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListMirrorRulesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListMirrorRulesResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorRulesResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ListMirrorRules.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
     }
 }
 
@@ -2652,6 +3942,240 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReleaseHeirRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReleaseHeirResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AddMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+    /// > the source. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_AddMirrorRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func addMirror<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_AddMirrorRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AddMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.addMirror(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AddMirrorRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AddMirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListMirrors" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+    /// > seconds.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListMirrorsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listMirrors<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listMirrors(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListMirrorsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListMirrorsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PauseMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Stops copying until the mirror is resumed.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PauseMirrorRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func pauseMirror<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PauseMirrorRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PauseMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.pauseMirror(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PauseMirrorRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PauseMirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ResumeMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Continues a mirror.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ResumeMirrorRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func resumeMirror<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ResumeMirrorRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ResumeMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.resumeMirror(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ResumeMirrorRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ResumeMirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RemoveMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Removes a mirror. Its promoted topics stay.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_RemoveMirrorRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func removeMirror<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_RemoveMirrorRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RemoveMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.removeMirror(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RemoveMirrorRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RemoveMirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SyncMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_SyncMirrorRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func syncMirror<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_SyncMirrorRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_SyncMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.syncMirror(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_SyncMirrorRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_SyncMirrorResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PromoteTopics" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PromoteTopicsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func promoteTopics<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PromoteTopicsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PromoteTopicsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.promoteTopics(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PromoteTopicsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PromoteTopicsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListMirrorRules" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Reads the access rules of a source. Requires alter on the cluster.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListMirrorRulesRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listMirrorRules<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListMirrorRulesRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorRulesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listMirrorRules(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListMirrorRulesRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListMirrorRulesResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -3095,6 +4619,272 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             metadata: metadata
         )
         return try await self.releaseHeir(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AddMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Adds a mirror of another cluster, or replaces its patterns, once every server has connected to
+    /// > the source. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func addMirror<Result>(
+        _ message: Cordwood_V1_AddMirrorRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AddMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_AddMirrorRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.addMirror(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListMirrors" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Returns the progress of mirrors. Asks the other servers, and waits for them for at most two
+    /// > seconds.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listMirrors<Result>(
+        _ message: Cordwood_V1_ListMirrorsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListMirrorsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listMirrors(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PauseMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Stops copying until the mirror is resumed.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func pauseMirror<Result>(
+        _ message: Cordwood_V1_PauseMirrorRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PauseMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PauseMirrorRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.pauseMirror(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ResumeMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Continues a mirror.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func resumeMirror<Result>(
+        _ message: Cordwood_V1_ResumeMirrorRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ResumeMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ResumeMirrorRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.resumeMirror(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "RemoveMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Removes a mirror. Its promoted topics stay.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func removeMirror<Result>(
+        _ message: Cordwood_V1_RemoveMirrorRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RemoveMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_RemoveMirrorRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.removeMirror(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "SyncMirror" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Imports the offsets of consumer groups from a mirror's source now. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func syncMirror<Result>(
+        _ message: Cordwood_V1_SyncMirrorRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_SyncMirrorResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_SyncMirrorRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.syncMirror(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "PromoteTopics" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the copying of topics for good, and returns once they are writable. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func promoteTopics<Result>(
+        _ message: Cordwood_V1_PromoteTopicsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PromoteTopicsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PromoteTopicsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.promoteTopics(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ListMirrorRules" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Reads the access rules of a source. Requires alter on the cluster.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listMirrorRules<Result>(
+        _ message: Cordwood_V1_ListMirrorRulesRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListMirrorRulesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListMirrorRulesRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listMirrorRules(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -294,40 +294,62 @@ public nonisolated struct Cordwood_V1_DescribeTopicRequest: Sendable {
 }
 
 /// The description of a topic.
-public nonisolated struct Cordwood_V1_DescribeTopicResponse: Sendable {
+public nonisolated struct Cordwood_V1_DescribeTopicResponse: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// The topic.
   public var topic: Cordwood_V1_Topic {
-    get {_topic ?? Cordwood_V1_Topic()}
-    set {_topic = newValue}
+    get {_storage._topic ?? Cordwood_V1_Topic()}
+    set {_uniqueStorage()._topic = newValue}
   }
   /// Returns true if `topic` has been explicitly set.
-  public var hasTopic: Bool {self._topic != nil}
+  public var hasTopic: Bool {_storage._topic != nil}
   /// Clears the value of `topic`. Subsequent reads from it will return its default value.
-  public mutating func clearTopic() {self._topic = nil}
+  public mutating func clearTopic() {_uniqueStorage()._topic = nil}
 
   /// The partitions, sorted by number.
-  public var partitions: [Cordwood_V1_Partition] = []
+  public var partitions: [Cordwood_V1_Partition] {
+    get {_storage._partitions}
+    set {_uniqueStorage()._partitions = newValue}
+  }
 
   /// The cluster's newest restore point. Absent without one, or without `remote.storage.enable`.
   public var newestPoint: Cordwood_V1_RestorePoint {
-    get {_newestPoint ?? Cordwood_V1_RestorePoint()}
-    set {_newestPoint = newValue}
+    get {_storage._newestPoint ?? Cordwood_V1_RestorePoint()}
+    set {_uniqueStorage()._newestPoint = newValue}
   }
   /// Returns true if `newestPoint` has been explicitly set.
-  public var hasNewestPoint: Bool {self._newestPoint != nil}
+  public var hasNewestPoint: Bool {_storage._newestPoint != nil}
   /// Clears the value of `newestPoint`. Subsequent reads from it will return its default value.
-  public mutating func clearNewestPoint() {self._newestPoint = nil}
+  public mutating func clearNewestPoint() {_uniqueStorage()._newestPoint = nil}
+
+  /// The name of the mirror that the topic belongs to. Absent for other topics.
+  public var mirror: String {
+    get {_storage._mirror ?? String()}
+    set {_uniqueStorage()._mirror = newValue}
+  }
+  /// Returns true if `mirror` has been explicitly set.
+  public var hasMirror: Bool {_storage._mirror != nil}
+  /// Clears the value of `mirror`. Subsequent reads from it will return its default value.
+  public mutating func clearMirror() {_uniqueStorage()._mirror = nil}
+
+  /// "copying", "promoting" or "promoted". Only a promoted topic is writable. Absent without `mirror`.
+  public var mirrorPhase: String {
+    get {_storage._mirrorPhase ?? String()}
+    set {_uniqueStorage()._mirrorPhase = newValue}
+  }
+  /// Returns true if `mirrorPhase` has been explicitly set.
+  public var hasMirrorPhase: Bool {_storage._mirrorPhase != nil}
+  /// Clears the value of `mirrorPhase`. Subsequent reads from it will return its default value.
+  public mutating func clearMirrorPhase() {_uniqueStorage()._mirrorPhase = nil}
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
-  fileprivate var _topic: Cordwood_V1_Topic? = nil
-  fileprivate var _newestPoint: Cordwood_V1_RestorePoint? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// The settings to change.
@@ -1022,43 +1044,97 @@ nonisolated extension Cordwood_V1_DescribeTopicRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".DescribeTopicResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0\u{3}newest_point\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0\u{3}newest_point\0\u{1}mirror\0\u{3}mirror_phase\0")
+
+  fileprivate class _StorageClass {
+    var _topic: Cordwood_V1_Topic? = nil
+    var _partitions: [Cordwood_V1_Partition] = []
+    var _newestPoint: Cordwood_V1_RestorePoint? = nil
+    var _mirror: String? = nil
+    var _mirrorPhase: String? = nil
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _topic = source._topic
+      _partitions = source._partitions
+      _newestPoint = source._newestPoint
+      _mirror = source._mirror
+      _mirrorPhase = source._mirrorPhase
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._topic) }()
-      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
-      case 3: try { try decoder.decodeSingularMessageField(value: &self._newestPoint) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularMessageField(value: &_storage._topic) }()
+        case 2: try { try decoder.decodeRepeatedMessageField(value: &_storage._partitions) }()
+        case 3: try { try decoder.decodeSingularMessageField(value: &_storage._newestPoint) }()
+        case 4: try { try decoder.decodeSingularStringField(value: &_storage._mirror) }()
+        case 5: try { try decoder.decodeSingularStringField(value: &_storage._mirrorPhase) }()
+        default: break
+        }
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._topic {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if !self.partitions.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 2)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      try { if let v = _storage._topic {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+      } }()
+      if !_storage._partitions.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._partitions, fieldNumber: 2)
+      }
+      try { if let v = _storage._newestPoint {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+      } }()
+      try { if let v = _storage._mirror {
+        try visitor.visitSingularStringField(value: v, fieldNumber: 4)
+      } }()
+      try { if let v = _storage._mirrorPhase {
+        try visitor.visitSingularStringField(value: v, fieldNumber: 5)
+      } }()
     }
-    try { if let v = self._newestPoint {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_DescribeTopicResponse, rhs: Cordwood_V1_DescribeTopicResponse) -> Bool {
-    if lhs._topic != rhs._topic {return false}
-    if lhs.partitions != rhs.partitions {return false}
-    if lhs._newestPoint != rhs._newestPoint {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._topic != rhs_storage._topic {return false}
+        if _storage._partitions != rhs_storage._partitions {return false}
+        if _storage._newestPoint != rhs_storage._newestPoint {return false}
+        if _storage._mirror != rhs_storage._mirror {return false}
+        if _storage._mirrorPhase != rhs_storage._mirrorPhase {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

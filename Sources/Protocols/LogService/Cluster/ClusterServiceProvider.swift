@@ -13,14 +13,14 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
     /// The restore points of each cluster that a request gets by default, and at most.
     private static let (pointCount, pointsMax) = (10, 1000)
 
-    private let serviceContext: ServiceContext
+    let serviceContext: ServiceContext
 
     init(_ serviceContext: ServiceContext) {
         self.serviceContext = serviceContext
     }
 
     /// Returns the broker, for an operation on the cluster.
-    private func broker(
+    func broker(
         for operation: Operation, _ metadata: Metadata, _ context: ServerContext
     ) throws(Fault) -> Broker {
         try serviceContext.scope(of: metadata, context).broker(for: operation)

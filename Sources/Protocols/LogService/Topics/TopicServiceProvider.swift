@@ -77,6 +77,9 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             if let (point, now) = broker.newestPoint(of: topic) {
                 response.newestPoint = .init(point, at: now)
             }
+            if let (mirror, phase) = broker.mirror(of: topic) {
+                (response.mirror, response.mirrorPhase) = (mirror, phase.word)
+            }
             return response
         }
     }

@@ -29,6 +29,9 @@ extension Route {
             .get, "/clients", Cluster.ListClients.descriptor, Cluster.ListClients.Input.self,
             Cluster.ListClients.Output.self),
         Route(
+            .get, "/mirrors", Cluster.ListMirrors.descriptor, Cluster.ListMirrors.Input.self,
+            Cluster.ListMirrors.Output.self),
+        Route(
             .get, "/members", Members.ListMembers.descriptor, Members.ListMembers.Input.self,
             Members.ListMembers.Output.self),
     ]

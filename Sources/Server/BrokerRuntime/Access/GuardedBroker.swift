@@ -41,6 +41,11 @@ public struct GuardedBroker: Sendable {
         return broker.clusterState.remote.points.last.map { ($0, broker.wallTime) }
     }
 
+    /// The mirror that a topic belongs to, and the topic's phase; `nil` for other topics.
+    package func mirror(of topic: TopicDescription) -> (name: String, phase: MirroredTopic.Phase)? {
+        broker.catalog[topic.topicID]?.topic.mirror.map { ($0.source, $0.phase) }
+    }
+
     /// Whether the proof of a caller's name has ended.
     public func hasEnded(_ caller: Caller) -> Bool {
         caller.validUntil.map { broker.time >= $0 } ?? false

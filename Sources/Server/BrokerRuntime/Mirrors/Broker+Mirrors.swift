@@ -2,6 +2,7 @@
 
 internal import ClusterCore
 internal import ControlCore
+package import Faults
 internal import Logging
 package import MirrorCore
 internal import Synchronization
@@ -20,6 +21,14 @@ extension Broker {
     /// Whether a mirror would create the topic with a name, so that no client may do so by accident.
     package func isMirrored(_ name: String) -> Bool {
         view.read { $0.state.mirrors }.contains { $0.covers(topic: name) }
+    }
+
+    /// Runs an operator's command on the mirrors' thread; a cancelled caller does not end it.
+    package func operateMirrors<Value: Sendable>(
+        _ command:
+            @escaping @Sendable (MirrorCommands, @escaping (Result<Value, Fault>) -> Void) -> Void
+    ) async throws(Fault) -> Value {
+        try await mirrors.request { command($0.commands, $1) }
     }
 
     /// The state of the mirrored partitions that this server leads.

@@ -64,7 +64,8 @@ struct RightsTests {
     /// The row of a method; `nil` if it has none.
     private static func row(of method: String) -> Row? {
         recordRow(of: method) ?? topicOrGroupRow(of: method) ?? clusterRow(of: method)
-            ?? memberRow(of: method) ?? transactionRow(of: method) ?? schemaRow(of: method)
+            ?? mirrorRow(of: method) ?? memberRow(of: method) ?? transactionRow(of: method)
+            ?? schemaRow(of: method)
             ?? commonRow(of: method)
     }
 
@@ -222,6 +223,28 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_ListTracesRequest())
         case "cordwood.v1.TelemetryService/SetLogLevel":
             .cluster(.alter, Cordwood_V1_SetLogLevelRequest())
+        default: nil
+        }
+    }
+
+    private static func mirrorRow(of method: String) -> Row? {
+        switch method {
+        case "cordwood.v1.ClusterService/AddMirror":
+            .cluster(.alter, Cordwood_V1_AddMirrorRequest())
+        case "cordwood.v1.ClusterService/ListMirrors":
+            .cluster(.describe, Cordwood_V1_ListMirrorsRequest())
+        case "cordwood.v1.ClusterService/PauseMirror":
+            .cluster(.alter, Cordwood_V1_PauseMirrorRequest())
+        case "cordwood.v1.ClusterService/ResumeMirror":
+            .cluster(.alter, Cordwood_V1_ResumeMirrorRequest())
+        case "cordwood.v1.ClusterService/RemoveMirror":
+            .cluster(.alter, Cordwood_V1_RemoveMirrorRequest())
+        case "cordwood.v1.ClusterService/SyncMirror":
+            .cluster(.alter, Cordwood_V1_SyncMirrorRequest())
+        case "cordwood.v1.ClusterService/PromoteTopics":
+            .cluster(.alter, Cordwood_V1_PromoteTopicsRequest())
+        case "cordwood.v1.ClusterService/ListMirrorRules":
+            .cluster(.alter, Cordwood_V1_ListMirrorRulesRequest())
         default: nil
         }
     }

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import AccessCore
+internal import BrokerRuntime
+internal import Faults
+internal import GRPCCore
+internal import LogAPI
+internal import MirrorCore
+internal import SwiftProtobuf
+
+extension ClusterServiceProvider {
+    /// Returns the broker, for a change that the audit records.
+    private func broker(
+        for change: AuditChange, _ metadata: Metadata, _ context: ServerContext
+    ) throws(Fault) -> Broker {
+        try serviceContext.scope(of: metadata, context).recording(change).broker(for: .alter)
+    }
+
+    func addMirror(
+        request: ServerRequest<Cordwood_V1_AddMirrorRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_AddMirrorResponse> {
+        try await answer {
+            let message = request.message
+            let change = AuditChange(
+                "add mirror \(message.name)" + Self.clause("of topics", message.topics)
+                    + Self.clause("and groups", message.groups)
+            ).dryRun(message.dryRun)
+            let plan = try await broker(for: change, request.metadata, context).operateMirrors {
+                $0.add(
+                    message.name, topics: message.topics, groups: message.groups,
+                    isDryRun: message.dryRun, then: $1)
+            }
+            return Cordwood_V1_AddMirrorResponse(plan)
+        }
+    }
+
+    func listMirrors(
+        request: ServerRequest<Cordwood_V1_ListMirrorsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListMirrorsResponse> {
+        try await answer {
+            let name = request.message.name
+            let mirrors = try await broker(for: .describe, request.metadata, context)
+                .operateMirrors { $0.status(of: name.isEmpty ? nil : name, then: $1) }
+            return .with { $0.mirrors = mirrors.map(Cordwood_V1_MirrorProgress.init) }
+        }
+    }
+
+    func pauseMirror(
+        request: ServerRequest<Cordwood_V1_PauseMirrorRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PauseMirrorResponse> {
+        try await answer {
+            let name = request.message.name
+            try await broker(for: AuditChange("pause mirror \(name)"), request.metadata, context)
+                .operateMirrors { $0.pause(name, then: $1) }
+            return Cordwood_V1_PauseMirrorResponse()
+        }
+    }
+
+    func resumeMirror(
+        request: ServerRequest<Cordwood_V1_ResumeMirrorRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ResumeMirrorResponse> {
+        try await answer {
+            let (name, accepts) = (request.message.name, request.message.accept)
+            let change = AuditChange("resume mirror \(name)" + (accepts ? ", accept losses" : ""))
+            try await broker(for: change, request.metadata, context)
+                .operateMirrors { $0.resume(name, accepts: accepts, then: $1) }
+            return Cordwood_V1_ResumeMirrorResponse()
+        }
+    }
+
+    func removeMirror(
+        request: ServerRequest<Cordwood_V1_RemoveMirrorRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_RemoveMirrorResponse> {
+        try await answer {
+            let (name, deletes) = (request.message.name, request.message.deleteTopics)
+            let change = AuditChange("remove mirror \(name)" + (deletes ? ", delete topics" : ""))
+            try await broker(for: change, request.metadata, context)
+                .operateMirrors { $0.remove(name, deletesTopics: deletes, then: $1) }
+            return Cordwood_V1_RemoveMirrorResponse()
+        }
+    }
+
+    func syncMirror(
+        request: ServerRequest<Cordwood_V1_SyncMirrorRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_SyncMirrorResponse> {
+        try await answer {
+            let (name, groups) = (request.message.name, request.message.groups)
+            let change = AuditChange("sync mirror \(name)" + Self.clause("for groups", groups))
+            let synced = try await broker(for: change, request.metadata, context)
+                .operateMirrors { $0.sync(name, groups: groups, then: $1) }
+            return Cordwood_V1_SyncMirrorResponse(synced)
+        }
+    }
+
+    func promoteTopics(
+        request: ServerRequest<Cordwood_V1_PromoteTopicsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PromoteTopicsResponse> {
+        try await answer {
+            let message = request.message
+            let change = AuditChange(
+                "promote" + (message.force ? " by force with gap \(message.gap)" : "")
+                    + Self.clause("topics", message.topics)
+            ).dryRun(message.dryRun)
+            let topics = try await broker(for: change, request.metadata, context).operateMirrors {
+                $0.promote(
+                    message.topics, isForced: message.force, gap: message.gap,
+                    isDryRun: message.dryRun, then: $1)
+            }
+            return .with { $0.topics = topics.map(Cordwood_V1_MirrorTopic.init) }
+        }
+    }
+
+    func listMirrorRules(
+        request: ServerRequest<Cordwood_V1_ListMirrorRulesRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListMirrorRulesResponse> {
+        try await answer {
+            let name = request.message.name
+            let rules = try await broker(for: .alter, request.metadata, context)
+                .operateMirrors { $0.rules(of: name, then: $1) }
+            return Cordwood_V1_ListMirrorRulesResponse(rules)
+        }
+    }
+
+    /// A part of an audit record; empty without patterns.
+    private static func clause(_ title: String, _ patterns: [String]) -> String {
+        patterns.isEmpty ? "" : " \(title) \(patterns.joined(separator: ", "))"
+    }
+}
