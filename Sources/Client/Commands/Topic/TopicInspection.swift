@@ -34,19 +34,28 @@ struct TopicDescribeCommand: Verb {
                     + (isCompacted ? [.count("cleaned", Int(partition.cleanOffset.rawValue))] : [])
                     + (isArchived ? RemoteText.fields(of: partition.tiers) : [])
             })
+        let phase = description.mirrorPhase ?? ""
         guard output.format == .table else {
             guard case .object(var members) = TopicRow(description.topic).json else { return }
             members.append(.init("partition_states", .array(partitions.objects)))
             if let point = description.newestPoint {
                 members.append(.init("newest_point", RemoteText.json(of: point)))
             }
+            if let name = description.mirror {
+                members.append(.init("mirror", .row([.text("name", name), .text("phase", phase)])))
+            }
             return try await session.output.write(JSON.object(members).text + "\n")
         }
         let settings = TopicConfigCommand.listing(of: description.topic)
         let point = description.newestPoint.map { RemoteText.line(of: $0) + "\n" } ?? ""
+        let mirror = RemoteText.lines([
+            description.mirror.map {
+                "mirror of \($0): \(phase)" + (phase == "promoted" ? "" : ", read-only")
+            }
+        ])
         try await session.output.write(
-            "\(topic)  \(description.topic.id)\n\(point)\n\(partitions.table())\n\(settings.table())"
-        )
+            "\(topic)  \(description.topic.id)\n\(mirror)\(point)\n"
+                + "\(partitions.table())\n\(settings.table())")
     }
 
     private static func fields(_ partition: PartitionDescription) -> [Listing.Field] {

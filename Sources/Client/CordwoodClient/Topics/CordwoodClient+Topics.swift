@@ -59,7 +59,9 @@ extension CordwoodClient {
         return TopicDescription(
             topic: Topic(answer.topic),
             partitions: answer.partitions.map(PartitionDescription.init),
-            newestPoint: answer.hasNewestPoint ? answer.newestPoint : nil
+            newestPoint: answer.hasNewestPoint ? answer.newestPoint : nil,
+            mirror: answer.hasMirror ? answer.mirror : nil,
+            mirrorPhase: answer.hasMirrorPhase ? answer.mirrorPhase : nil
         )
     }
 

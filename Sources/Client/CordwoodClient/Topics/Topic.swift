@@ -38,6 +38,9 @@ public struct TopicDescription: Sendable, Hashable {
     public let partitions: [PartitionDescription]
     /// The cluster's newest restore point; `nil` without one, or if the topic is not in the bucket.
     package var newestPoint: Cordwood_V1_RestorePoint?
+    /// The mirror that the topic belongs to, and the topic's phase in it; `nil` for other topics.
+    package var mirror: String?
+    package var mirrorPhase: String?
 }
 
 /// The state of a partition, at one moment.

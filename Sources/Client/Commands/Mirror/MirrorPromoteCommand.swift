@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import Bytes
+internal import CordwoodClient
+internal import Faults
+internal import LogAPI
+
+/// `cordwood mirror promote`.
+struct MirrorPromoteCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "promote", abstract: "Stop copying topics and make them writable.",
+        usage: "cordwood mirror promote TOPIC... [--force [--gap N] [--yes]] [options]",
+        discussion: examples(
+            "cordwood mirror promote orders", "cordwood mirror promote 'orders*' --force --yes",
+            """
+            First stop the producers and move the consumers. The promotion is refused unless every \
+            partition has all records of the source. It cannot be undone, and does not stop writes \
+            at the source: withdraw the right to write there.
+            """))
+
+    @Argument(help: ArgumentHelp("The topics, or patterns with *.", valueName: "topic"))
+    var topics: [String]
+
+    @Flag(help: "Do not ask the source. Records that are not copied yet are lost.")
+    var force = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --force, the offsets to leave out, for consumers that store positions elsewhere.",
+            valueName: "count"))
+    var gap: Int64 = 0
+
+    @Flag(help: "Do not prompt for confirmation.")
+    var yes = false
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ClientOptions
+
+    func check() throws(Fault) {
+        guard gap >= 0 else { throw Fault(.invalidUsage, "--gap must not be negative") }
+        guard force || gap == 0 else { throw Fault(.invalidUsage, "--gap requires --force") }
+    }
+
+    func perform(in session: Session) async throws {
+        let last = try await connection.withClient(in: session) { client in
+            if force { try await confirm(with: client, in: session) }
+            return try await client.promoteTopics(
+                topics, isForced: force, gap: gap, isDryRun: false)
+        }
+        let json = JSON.object([.init("topics", .array(last.map(MirrorText.json)))])
+        try await session.output.write(
+            output.format == .table
+                ? RemoteText.lines(last.map { "promoted \($0.name)" }) : json.text + "\n")
+    }
+
+    private func confirm(with client: CordwoodClient, in session: Session) async throws {
+        let known = try await client.promoteTopics(topics, isForced: true, gap: gap, isDryRun: true)
+        session.console.say(
+            "Last known lag:\n\(MirrorText.table(of: known))"
+                + "Records that are not copied are lost, and open transactions are aborted.")
+        guard !yes else { return }
+        try await Confirmation.ask(
+            "This cannot be undone.", name: "promote", repeated: "Repeat the command with --yes.",
+            session)
+    }
+}

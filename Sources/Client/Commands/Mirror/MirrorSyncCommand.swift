@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArgumentParser
+internal import Bytes
+internal import CordwoodClient
+internal import Faults
+internal import LogAPI
+
+internal import struct ClusterCore.Mirror
+
+/// `cordwood mirror sync`.
+struct MirrorSyncCommand: Verb {
+    static let configuration = CommandConfiguration(
+        commandName: "sync", abstract: "Import the offsets of consumer groups now.",
+        usage: "cordwood mirror sync [NAME] [--group PATTERN]... [options]",
+        discussion: examples(
+            "cordwood mirror sync --group billing", "cordwood mirror sync old -o json",
+            """
+            To move consumers, stop them at the source, sync, and start them here. An offset is not \
+            imported if the group has a member or an offset of its own in this cluster.
+            """))
+
+    @OptionGroup var mirror: MirrorChoice
+
+    @Option(
+        help: ArgumentHelp(
+            "A group or a pattern; may be repeated. (default: the mirror's groups)",
+            valueName: "pattern"))
+    var group: [String] = []
+
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ClientOptions
+
+    func perform(in session: Session) async throws {
+        let synced = try await connection.withClient(in: session) { client in
+            try await client.syncMirror(try await mirror.resolve(client), groups: group)
+        }
+        let offsets = Listing(
+            synced.offsets.map { entry in
+                [
+                    .text("group", entry.group), .text("topic", entry.topic),
+                    .count("partition", Int(entry.partition)), .count("offset", Int(entry.offset)),
+                    .flag("imported", entry.imported),
+                ]
+            })
+        let json = JSON.object([
+            .init("offsets", .array(offsets.objects)),
+            .init("active_groups", .texts(synced.activeGroups)),
+        ])
+        try await session.output.write(output.format == .table ? offsets.table() : json.text + "\n")
+        for warning in Self.warnings(about: synced) {
+            session.console.say("warning: " + Listing.printable(warning))
+        }
+        if let missing = Self.firstUnmatched(of: group, in: synced) {
+            throw Fault(
+                .groupNotFound,
+                "no group that matches \(ShellWord.quoted(missing)) has an offset in the mirror's topics",
+                hint: "Check the name, and that the source grants Describe on the group.")
+        }
+        if synced.offsets.isEmpty { session.console.say("no offsets to import") }
+    }
+
+    static func warnings(about synced: Cordwood_V1_SyncMirrorResponse) -> [String] {
+        let keptCount = synced.offsets.count { !$0.imported }
+        let kept =
+            "\(HumanText.noun(keptCount, "offset")) not imported: a group with a member or an offset "
+            + "of its own in this cluster keeps its position"
+        return (keptCount > 0 ? [kept] : [])
+            + synced.activeGroups.map {
+                "group \($0) still has members at the source; stop them and sync again"
+            }
+    }
+
+    /// The first pattern that has yielded no offset.
+    static func firstUnmatched(
+        of patterns: [String], in synced: Cordwood_V1_SyncMirrorResponse
+    ) -> String? {
+        patterns.first { pattern in
+            !synced.offsets.contains { Mirror.matches($0.group, anyOf: [pattern]) }
+        }
+    }
+}
