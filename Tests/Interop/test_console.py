@@ -17,7 +17,8 @@ PARTITIONS = "[aria-label=Partitions] tbody tr"
 PAGES = {
     "": None, "topics": "Topics", f"topics/{ORDERS}": ORDERS, f"topics/{ORDERS}/messages": ORDERS,
     f"topics/{ORDERS}/settings": ORDERS, "groups": "Groups", "groups/a%2Fb%20%3Ci%3E%3F%26%23": GROUP,
-    f"topics/{ORDERS}/segments": ORDERS, "clients": "Clients", "servers": "Servers", "access": "Access",
+    f"topics/{ORDERS}/segments": ORDERS, "clients": "Clients", "servers": "Servers", "mirrors": "Mirrors",
+    "access": "Access",
     "schemas": "Schemas",
 }
 

@@ -12,6 +12,7 @@ import { group } from "./group.js";
 import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
+import { mirrors } from "./mirrors.js";
 import { access } from "./access.js";
 import { failure, hasToken, issuer, logIn, logOut } from "./login.js";
 import { caller, identify, may, needsLogin } from "./session.js";
@@ -24,11 +25,12 @@ const PAGES = {
   schemas: [schemas, subject],
   clients: [clients],
   servers: [servers],
+  mirrors: [mirrors],
   access: [access],
 };
 
 /** Whether a page needs DESCRIBE on the cluster, and the caller lacks it. */
-const isDenied = (name) => ["clients", "servers"].includes(name) && !may("DESCRIBE");
+const isDenied = (name) => ["clients", "servers", "mirrors"].includes(name) && !may("DESCRIBE");
 
 const view = document.getElementById("view");
 let open = new AbortController();

@@ -305,7 +305,7 @@ export function follow(part, seconds, signal, path, show) {
 """#),
         ConsoleFile(
             path: "/console/app.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""0a020f85a3f23a6e""#,
+            etag: #""8a8a20d0c91a4597""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The frame of the console: finds the page for the address, and says if the server does not answer.
@@ -321,6 +321,7 @@ import { group } from "./group.js";
 import { schemas, subject } from "./schemas.js";
 import { clients } from "./clients.js";
 import { servers } from "./servers.js";
+import { mirrors } from "./mirrors.js";
 import { access } from "./access.js";
 import { failure, hasToken, issuer, logIn, logOut } from "./login.js";
 import { caller, identify, may, needsLogin } from "./session.js";
@@ -333,11 +334,12 @@ const PAGES = {
   schemas: [schemas, subject],
   clients: [clients],
   servers: [servers],
+  mirrors: [mirrors],
   access: [access],
 };
 
 /** Whether a page needs DESCRIBE on the cluster, and the caller lacks it. */
-const isDenied = (name) => ["clients", "servers"].includes(name) && !may("DESCRIBE");
+const isDenied = (name) => ["clients", "servers", "mirrors"].includes(name) && !may("DESCRIBE");
 
 const view = document.getElementById("view");
 let open = new AbortController();
@@ -2490,7 +2492,7 @@ export function groups(view, { signal }) {
 """#),
         ConsoleFile(
             path: "/", contentType: "text/html; charset=utf-8",
-            etag: #""83a8af4620c82c6f""#,
+            etag: #""0d6766dc9b2a5032""#,
             content: #"""
 <!doctype html>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
@@ -2522,6 +2524,7 @@ Cordwood</a>
 <a href="#/schemas">Schemas</a>
 <a href="#/clients">Clients</a>
 <a href="#/servers">Servers</a>
+<a href="#/mirrors">Mirrors</a>
 <a href="#/access">Access</a>
 </nav>
 <p id="caller"></p>
@@ -3157,6 +3160,134 @@ class Messages {
 
 export function messages(view, name, signal, query) {
   new Messages(view, name, signal, query);
+}
+
+"""#),
+        ConsoleFile(
+            path: "/console/mirrors.js", contentType: "text/javascript; charset=utf-8",
+            etag: #""135e836fb680c807""#,
+            content: #"""
+// SPDX-License-Identifier: Apache-2.0
+// Mirrors: the progress of the topics that are copied from other clusters.
+
+import { follow } from "./api.js";
+import { count, number, span } from "./format.js";
+import { h, Part, part, Rows, say, table } from "./dom.js";
+
+/**
+ * @typedef {{partition: number, leader?: number, state: string, reason: string, start: number, end: number,
+ *   lag_offsets?: number, lag_ms: number, missed?: {first: number, end: number}}} Partition
+ * @typedef {{name: string, phase: string, partitions: Partition[], source_surplus: number,
+ *   refused_settings: string[]}} Topic
+ * @typedef {{name: string, cluster_id: string, paused: boolean, topic_patterns: string[], failures: string[],
+ *   import_age_ms?: number, groups: number, skipped: {topic: string, reason: string}[], topics: Topic[]}} Mirror
+ */
+
+/** Problems that a mirror lists. */
+const NOTES_MAX = 50;
+
+/**
+ * The progress, the lag in offsets and the lag in time of a topic.
+ * @param {Topic} topic
+ */
+function figures({ partitions }) {
+  /** @param {(each: Partition) => number} value */
+  const sum = (value) => partitions.reduce((total, each) => total + value(each), 0);
+  // The sum is NaN if the lag of a partition is unknown.
+  const lag = partitions.length ? sum((each) => each.lag_offsets ?? NaN) : NaN;
+  const copied = sum((each) => each.end - each.start);
+  const percent = lag > 0 ? Math.min(99, Math.floor(100 * copied / (copied + lag))) : 100;
+  const times = partitions.filter((each) => "leader" in each).map((each) => each.lag_ms);
+  return [Number.isNaN(lag) ? "–" : `${percent}%`, count(lag), span(Math.max(...times))];
+}
+
+/**
+ * The problems of a topic.
+ * @param {Topic} topic
+ */
+function notes({ name, partitions, source_surplus: surplus, refused_settings: settings }) {
+  return [
+    ...partitions.flatMap(({ partition, state, reason, missed }) => [
+      !["copying", "paused", "promoting"].includes(state) &&
+      `${name}-${partition} is ${state}: ${reason || "no leader has responded"}`,
+      missed && `${name}-${partition} missed offsets ${missed.first} to ${missed.end - 1}.`,
+    ]),
+    surplus > 0 && `${name} has grown by ${number(surplus, "offset")} at the source since its promotion.`,
+    ...settings.map((text) => `Setting of ${name} not copied: ${text}`),
+  ].filter(Boolean);
+}
+
+/**
+ * Makes the section of a mirror, with a function that updates it.
+ * @param {Mirror} mirror
+ */
+function section({ name }) {
+  const content = new Part(name), problems = h("div");
+  const heads = ["Progress", "Lag", "Lag time"].map((title) => h("th.number", title));
+  const list = table(`Topics of ${name}`, h("th", "Topic"), h("th", "Phase"), ...heads);
+  const rows = new Rows(list.body, {
+    /** @param {Topic} topic */
+    key: (topic) => topic.name,
+    /** @param {Topic} topic */
+    make: (topic) =>
+      h(
+        "tr",
+        h("th", { scope: "row" }, h("a", { href: `#/topics/${part(topic.name)}` }, topic.name)),
+        h("td"),
+        heads.map(() => h("td.number")),
+      ),
+    /** @type {(...given: any[]) => void} */
+    change: (/** @type {HTMLTableRowElement} */ row, /** @type {Topic} */ topic) =>
+      [topic.phase, ...figures(topic)].forEach((text, place) => say(row.cells[place + 1], text)),
+  });
+  const lines = new Rows(problems, { key: String, make: (/** @type {string} */ text) => h("p.warning", text) });
+  content.body.append(problems, list.node, rows.more);
+  /** @param {Mirror} mirror */
+  const show = (mirror) => {
+    const imports = "import_age_ms" in mirror
+      ? ` Offsets of ${number(mirror.groups, "group")} imported ${span(mirror.import_age_ms)} ago.`
+      : "";
+    const patterns = mirror.topic_patterns.join(", ");
+    content.say(`${mirror.paused ? "Paused. " : ""}Topics ${patterns} of cluster ${mirror.cluster_id}.${imports}`);
+    const skipped = mirror.skipped.map(({ topic, reason }) => `Skipped topic ${topic}: ${reason}`);
+    const all = [...new Set([...mirror.failures, ...mirror.topics.flatMap(notes), ...skipped])];
+    const rest = all.splice(NOTES_MAX).length;
+    lines.show(rest ? [...all, `And ${count(rest)} more; cordwood mirror status lists all.`] : all);
+    list.node.hidden = mirror.topics.length === 0;
+    rows.show(mirror.topics);
+  };
+  return Object.assign(content.node, { show });
+}
+
+/**
+ * @param {HTMLElement} view
+ * @param {{signal: AbortSignal}} place
+ */
+export function mirrors(view, { signal }) {
+  const content = new Part("Mirrors", { class: "page" }), sections = h("div");
+  content.heading.replaceWith(h("h1", "Mirrors"));
+  const command = h("code", "cordwood mirror add NAME --topics '*' --groups '*' --dry-run");
+  const help = h("p", "Set mirror.sources.NAME.bootstrap on all servers, then preview the copy: ", command);
+  const rows = new Rows(sections, {
+    /** @param {Mirror} mirror */
+    key: ({ name }) => name,
+    make: section,
+    /** @type {(...given: any[]) => void} */
+    change: (node, mirror) => node.show(mirror),
+  });
+  help.hidden = true;
+  content.body.append(help, sections, rows.more);
+  view.append(content.node);
+  follow(content, 3, signal, "mirrors", (/** @type {{mirrors: Mirror[]}} */ { mirrors: all }) => {
+    help.hidden = all.length > 0;
+    content.say(
+      all.length
+        ? `${number(all.length, "mirror")}. Topics are read-only until they are promoted.`
+        : "No mirrors. A mirror copies topics and group offsets from another Kafka or Cordwood cluster.",
+    );
+    rows.show(all);
+  });
+  return "Mirrors";
 }
 
 """#),
