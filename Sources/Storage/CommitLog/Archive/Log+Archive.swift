@@ -52,7 +52,9 @@ extension Log {
     /// The entry that has permitted an eviction comes later, and without it the follower would take its
     /// local start for the log start.
     var committedArchiveState: [UInt8]? {
-        guard var state = archive else { return nil }
+        // A new leader's commit index may still lie before that entry.
+        let hasEvicted = logStartOffset < localStart
+        guard var state = hasEvicted ? readableArchive?.state : archive else { return nil }
         state.start = logStartOffset
         return state.clipped(to: LogPosition(index: firstIndex, offset: startOffset)).payload
     }
