@@ -129,7 +129,7 @@ stage_determinism() {
     same_output --count 20 --verbose && same_output cluster --seed 7 &&
         same_output servers --seed 7 --verbose && same_output servers --seed 8 --servers 6 &&
         same_output servers --seed 2 --groups && same_output servers --seed 2 --shares &&
-        same_output servers --seed 2 --remote &&
+        same_output servers --seed 2 --remote && same_output servers --seed 2 --mirror &&
         same_output gossip --seed 7 --verbose && same_output gossip --seed 8 --nodes 30 &&
         echo "equal digests"
 }

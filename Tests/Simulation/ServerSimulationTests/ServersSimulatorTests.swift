@@ -40,6 +40,16 @@ struct ServersSimulatorTests {
         }
     }
 
+    @Test("copy a source, import its offsets and promote its topics")
+    func mirror() throws {
+        var options = ServersOptions()
+        (options.hasMirror, options.serverCount) = (true, 3)
+        var total = ServersReport()
+        for seed: UInt64 in 1...2 { total.add(try ServersSimulator.run(seed: seed, options)) }
+        #expect(total.marks.contains(.offsetImported))
+        #expect(total.marks.contains(.mirrorPromoted))
+    }
+
     @Test("repeat a run exactly, and run otherwise without an act")
     func determinism() throws {
         let digest = try run(5, servers: 3).digest

@@ -12,7 +12,7 @@ internal import HostCore
 public import Logging
 public import Members
 public import Meters
-package import MirrorCore
+internal import MirrorCore
 public import PartitionRuntime
 public import Records
 internal import Replication

@@ -61,7 +61,7 @@ final class SettingsLedger {
             timeline.mark(.defaultsChanged)
             check(of: nil, from: before.topicDefaults, to: after.topicDefaults)
         }
-        for topic in before.topics {
+        for topic in before.topics where !MirrorWorkload.owns(topic.name) {
             guard let later = after.topic(id: topic.id) else {
                 explain(Write(topic: topic.name, name: nil, value: nil))
                 continue
