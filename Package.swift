@@ -503,6 +503,7 @@ let package = Package(
         tests("Cluster/TransactionCoreTests", ["TestSupport"]),
         tests("Cluster/CoordinationTests"),
         tests("Cluster/ShareCoreTests", ["TestSupport", "SimulatedDisk", "Disk"]),
+        tests("Cluster/MirrorCoreTests", ["TestSupport"]),
         tests("Server/TelemetryTests"),
         tests("Server/MetersTests"),
         tests("Server/AdminTests"),

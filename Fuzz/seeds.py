@@ -65,12 +65,19 @@ def stored_forms():
     yield bytes([7, 0]) + hex_bytes(objects / "footer.hex")
     states = TESTS / "Storage" / "CommitLogTests" / "Golden" / "Files" / "states"
     yield bytes([8, 0]) + hex_bytes(states / "payload.hex")
+    yield bytes([8, 0]) + hex_bytes(states / "mirror.hex")
     yield bytes([9, 0]) + hex_bytes(objects / "point.hex")[60:-4]
     topic = bytes(range(16))
     settings = (1).to_bytes(2) + text(b"retention.age") + text(b"1 h")
     yield bytes([2, 0, 1, 1]) + topic + text(b"orders") + (3).to_bytes(4) + settings
     yield bytes([2, 0, 1, 2]) + topic + settings
     yield bytes([2, 0, 1, 3]) + topic
+    patterns = (1).to_bytes(4) + text(b"t*")
+    yield bytes([2, 0, 1, 128]) + text(b"old") + text(b"c") + 2 * patterns + bytes(9)
+    mirrored = text(b"old") + topic + settings + bytes(5)
+    yield bytes([2, 0, 1, 131]) + mirrored + bytes([32]) + topic + text(b"t") + bytes(6)
+    yield bytes([2, 0, 1, 133]) + topic + bytes(14) + text(b"reason") + bytes(8)
+    yield bytes([2, 0, 1, 135]) + topic + bytes(9) + (1).to_bytes(4) + bytes(8)
     yield bytes([2, 0, 1, 4]) + topic + (6).to_bytes(4)
     yield bytes([2, 0, 1, 5]) + (1000).to_bytes(8)
     group = b"\x01\x01" + text(b"gr")
@@ -90,6 +97,7 @@ def stored_forms():
     offset = b"\x01\x02" + text(b"gr") + text(b"to") + bytes(4)
     value = b"\x01" + topic + (9).to_bytes(8) + b"\xff" * 4 + bytes(8) + b"\xff" * 8 + text(b"")
     yield bytes([3, len(offset)]) + offset + value
+    yield bytes([3, len(offset)]) + offset + b"\x02" + value[1:] + (1).to_bytes(8)
     yield bytes([4, 0, 0, 1]) + (1).to_bytes(4) + text(b"orders") + b"\xff" * 4
     yield bytes([5, 0, 0, 1]) + (1).to_bytes(4) + text(b"orders") + (2).to_bytes(4) + bytes(8)
     follower = (2).to_bytes(4) + b"\x01\x01" + bytes(8)

@@ -25,6 +25,7 @@ public func fuzzStoredForms(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CIn
     case 7: readDescription(bytes)
     case 8:
         if let state = ArchiveState(payload: bytes) { precondition(state.payload == bytes) }
+        if let mark = MirrorMark(payload: bytes) { precondition(mark.padEnd >= .zero) }
     case 9: readPoint(bytes)
     default:
         if let report = ServerReport(bytes) { precondition(ServerReport(report.encoded) != nil) }

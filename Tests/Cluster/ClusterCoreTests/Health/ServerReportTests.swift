@@ -33,9 +33,10 @@ struct ServerReportTests {
         00000000
         00000000
         00
+        00000000
         """
     /// The last bytes that earlier releases do not send.
-    private static let laterCounts = [1, 5, 9, 13, 17, 21, 25, 27, 29, 37, 42, 48, 49, 57]
+    private static let laterCounts = [4, 5, 9, 13, 17, 21, 25, 29, 31, 33, 41, 46, 52, 53, 61]
 
     @Test("has these bytes, which later versions may continue")
     func bytes() {
@@ -68,15 +69,15 @@ struct ServerReportTests {
     func earlier() {
         var earlier = report
         earlier.clientPorts = []
-        #expect(ServerReport(Array(report.encoded.dropLast(37))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(41))) == earlier)
         earlier.ruleFiles = nil
-        #expect(ServerReport(Array(report.encoded.dropLast(42))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(46))) == earlier)
         earlier.key = []
-        #expect(ServerReport(Array(report.encoded.dropLast(48))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(52))) == earlier)
         earlier.plaintext = .refused
-        #expect(ServerReport(Array(report.encoded.dropLast(49))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(53))) == earlier)
         earlier.oldCopies = []
-        #expect(ServerReport(Array(report.encoded.dropLast(57))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(61))) == earlier)
     }
 
     @Test("has the topic defaults and the shared settings of the server's configuration")
@@ -86,11 +87,11 @@ struct ServerReportTests {
         let earlier = report
         report.sharedSettings = [TopicOverride(name: "h", value: "i")]
         #expect(
-            report.encoded.dropLast(25).suffix(16)
+            report.encoded.dropLast(29).suffix(16)
                 == [0, 1, 0, 1, 0x66, 0, 1, 0x67, 0, 1, 0, 1, 0x68, 0, 1, 0x69])
         #expect(ServerReport(report.encoded) == report)
-        #expect(ServerReport(Array(report.encoded.dropLast(33))) == earlier)
-        #expect(ServerReport(Array(report.encoded.dropLast(41))) == self.report)
+        #expect(ServerReport(Array(report.encoded.dropLast(37))) == earlier)
+        #expect(ServerReport(Array(report.encoded.dropLast(45))) == self.report)
     }
 
     @Test("has the server's limits, of which the status names those above 80 %")
@@ -98,7 +99,7 @@ struct ServerReportTests {
         var report = ServerReport(time: 0)
         report.limits = [80, 81].map { LimitUsage("l\($0)", used: $0, of: 100, remedy: "r") }
         #expect(
-            report.encoded.dropLast(9).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
+            report.encoded.dropLast(13).suffix(10) == [0, 3, 0x6c, 0x38, 0x31, 0, 81, 0, 1, 0x72])
         #expect(ServerReport(report.encoded)?.limits == report.limits)
         var cluster = ClusterState()
         cluster.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
@@ -112,7 +113,7 @@ struct ServerReportTests {
     func issuers() {
         var report = ServerReport(time: 0)
         report.issuerFailures = [IssuerFailure(issuer: "a", reason: "b", hasKeys: true)]
-        #expect(report.encoded.dropLast(5).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
+        #expect(report.encoded.dropLast(9).suffix(11) == [0, 0, 0, 1, 0, 1, 0x61, 0, 1, 0x62, 1])
         #expect(ServerReport(report.encoded)?.issuerFailures == report.issuerFailures)
     }
 
@@ -122,19 +123,28 @@ struct ServerReportTests {
         (bucket.backlog, bucket.failures, bucket.lostObjects) = (3, ["a"], report.failures)
         var later = report
         later.bucket = bucket
-        let earlier = Array(report.encoded.dropLast())
+        let earlier = Array(report.encoded.dropLast(5))
         let digits = later.encoded.dropFirst(earlier.count).map { byte in
             (byte < 16 ? "0" : "") + String(byte, radix: 16)
         }
         let golden = """
             01 0000000000000001 0000000000000002 0000000000000003 00000001 0001 61
-            00000001 000000000000000a 000000000000000b 0000000c 0001 62
+            00000001 000000000000000a 000000000000000b 0000000c 0001 62 00000000
             """
         #expect(digits.joined() == golden.filter(\.isHexDigit))
         #expect(later.encoded.starts(with: earlier))
         #expect(ServerReport(later.encoded) == later)
         #expect(ServerReport(earlier) == report)
         #expect(ServerReport(Array(later.encoded.dropLast())) == nil)
+    }
+
+    @Test("has the failures of mirrors, which an earlier release omits")
+    func mirrors() {
+        var later = report
+        later.mirrorFailures = ["a"]
+        #expect(later.encoded == report.encoded.dropLast(4) + [0, 0, 0, 1, 0, 1, 0x61])
+        #expect(ServerReport(later.encoded) == later)
+        #expect(ServerReport(Array(later.encoded.dropLast(7))) == report)
     }
 
     @Test("shortens texts that are longer than a report allows")

@@ -64,6 +64,8 @@ struct PeerBytesTests {
         case .transactionStates: try checkTransactionStates()
         // ShareCoreTests has these.
         case .shareState, .resumeShare, .deadLetters: break
+        // MirrorCoreTests has these.
+        case .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports: break
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
             .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive:

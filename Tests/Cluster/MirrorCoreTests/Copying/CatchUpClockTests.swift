@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Records
+import Testing
+
+@testable import MirrorCore
+
+@Suite("The time at which a log has caught up")
+struct CatchUpClockTests {
+    private var clock = CatchUpClock()
+
+    private mutating func time(sourceEnd: Int64, end: Int64, at now: Int64) -> Int64 {
+        clock.note(sourceEnd: Offset(sourceEnd), at: Timestamp(milliseconds: now))
+        clock.note(end: Offset(end))
+        return clock.time.rawValue
+    }
+
+    @Test("advances under load, although the log never has the source's end") mutating func load() {
+        #expect(time(sourceEnd: 10, end: 5, at: 100) == Timestamp.none.rawValue)
+        #expect(time(sourceEnd: 20, end: 10, at: 200) == 100)
+        #expect(time(sourceEnd: 30, end: 19, at: 300) == 100)
+        #expect(time(sourceEnd: 40, end: 25, at: 400) == 200)
+        #expect(time(sourceEnd: 40, end: 40, at: 500) == 500)
+    }
+
+    @Test("is the last contact with an idle source, whatever a mark says") mutating func idle() {
+        #expect(time(sourceEnd: 0, end: 0, at: 100) == 100)
+        #expect(time(sourceEnd: 0, end: 0, at: 200) == 200)
+        clock.raise(to: Timestamp(milliseconds: 150))
+        #expect(clock.time.rawValue == 200)
+    }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import HostCore
+import Records
+import Testing
+
+@testable import MirrorCore
+
+@Suite("The fetched batches for a log that ends at offset 10")
+struct FetchedRecordsTests {
+    private let first = TestBatch(base: 10).bytes
+
+    private func read(_ bytes: [UInt8], takesRemoved: Bool = true) -> FetchedRecords {
+        bytes.withUnsafeBytes { FetchedRecords($0, after: Offset(10), takesRemoved: takesRemoved) }
+    }
+
+    @Test("keep their bytes and epochs, without those that the log has") func whole() {
+        let found = read(TestBatch(base: 8).bytes + first + TestBatch(base: 20, epoch: -7).bytes)
+        #expect(found.batches.map(\.offsets.lowerBound.rawValue) == [10, 20])
+        #expect(found.batches.map(\.epoch) == [5, -1])
+        #expect(found.batches.first?.buffer.map { Array($0.bytes) } == first)
+        #expect(found.end == Offset(22) && found.flaw == nil)
+    }
+
+    @Test("end without a flaw before a batch that is cut off") func cut() {
+        let second = TestBatch(base: 12).bytes
+        for count in second.indices {
+            let found = read(first + second[..<count])
+            #expect(found.end == Offset(12) && found.flaw == nil)
+        }
+    }
+
+    @Test("have another history if records lie across the end") func straddling() {
+        #expect(read(TestBatch(base: 9).bytes).flaw == .straddles(Offset(9)..<Offset(11)))
+    }
+
+    @Test("become gaps if they are empty, or control batches of an unknown kind") func gaps() {
+        let batches = [
+            TestBatch(base: 9, count: 0),
+            TestBatch(base: 11, lastDelta: 0, count: 0, attributes: 0x30, producer: 1),
+            TestBatch(base: 12, lastDelta: 0, count: 1, attributes: 0x20),
+        ]
+        let marker = TransactionOutcome.commit.marker(of: .init(id: 1, epoch: 0), at: .none)
+        BatchHeader.stamp(marker.mutableBytes, baseOffset: Offset(13), leaderEpoch: 5)
+        let found = read(
+            batches.flatMap(\.bytes) + withExtendedLifetime(marker) { Array($0.bytes) })
+        #expect(found.batches.map { $0.buffer == nil } == [true, true, true, false])
+        #expect(found.end == Offset(14))
+    }
+
+    @Test("of a stale partition end where compaction has removed records") func removed() {
+        for batch in [TestBatch(base: 13), TestBatch(base: 12, count: 1)] {
+            #expect(read(first + batch.bytes, takesRemoved: false).flaw == .removed(Offset(12)))
+            #expect(read(first + batch.bytes).batches.count == 2)
+        }
+    }
+
+    @Test("end at an old format, a wrong checksum or an impossible header, and name the offset")
+    func invalid() {
+        let batches = [
+            TestBatch(base: 12, magic: 0), TestBatch(base: 12, magic: 1), TestBatch(base: -1),
+            TestBatch(base: .max), TestBatch(base: 13 + 1 << 42),
+            TestBatch(base: 12, lastDelta: -1),
+            TestBatch(base: 12, count: -1), TestBatch(base: 12, count: 3),
+            TestBatch(base: 12, attributes: 7), TestBatch(base: 12, attributes: 0x10),
+            TestBatch(base: 12, length: .min), TestBatch(base: 12, length: 48),
+            TestBatch(base: 12, length: 64 << 20),
+        ]
+        let damaged: [UInt8] = TestBatch(base: 12).bytes.dropLast() + [0]
+        for bytes in batches.map(\.bytes) + [damaged] {
+            let found = read(first + bytes)
+            #expect(found.end == Offset(12))
+            guard case .invalid(let reason)? = found.flaw else {
+                Issue.record("\(bytes) has the flaw \(String(describing: found.flaw))")
+                continue
+            }
+            #expect(reason.split(separator: " ").contains("12"))
+        }
+    }
+}

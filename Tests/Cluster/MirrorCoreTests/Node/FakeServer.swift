@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Faults
+import GroupCore
+import Records
+import Replication
+import Testing
+
+@testable import ControlCore
+@testable import HostCore
+@testable import MirrorCore
+
+/// A server that leads all logs, checks what its node appends, and never changes the cluster's state.
+///
+/// The mirror `m` copies `t1` and the compacted `t2`, has promoted `t3`, and lacks `t4`.
+final class FakeServer: MirrorHost {
+    let source: FuzzedSource
+    /// Whether the logs take any batches; they often take only the first ones.
+    var takesBatches = true
+    private(set) var state = ClusterState()
+    private(set) var time = NodeTime(wall: Timestamp(milliseconds: 1000), milliseconds: 0)
+    private(set) var logs: [GroupID: (end: Offset, mark: MirrorMark?)] = [:]
+    private(set) var importCount = 0
+    private var pending: [() -> Void] = []
+
+    private(set) lazy var node = {
+        var settings = MirrorSettings()
+        settings.sources["m"] = .init()
+        return MirrorNode(self, settings: settings, own: 1, hasPeers: false)
+    }()
+
+    init(_ source: FuzzedSource) {
+        self.source = source
+        func apply(_ actions: MirrorChange.Action...) {
+            for action in actions { state.apply(ClusterEvent(mirror: action)) }
+        }
+        apply(
+            .add(Mirror(name: "m", clusterID: "c", topics: ["*"], groups: ["*"]), producerIDGap: 1))
+        for number in 1...3 as ClosedRange<UInt64> {
+            let policy = TopicOverride(name: "cleanup.policy", value: "compact")
+            let mirrored = MirroredTopic(
+                source: "m", sourceID: UInt128(number), settings: number == 2 ? [policy] : [])
+            let creation = TopicChange.create(
+                id: TopicID(high: 1, low: number), name: "t\(number)",
+                partitions: [ReplicaSet(voters: [1]), ReplicaSet(voters: [1])], settings: [])
+            apply(.create(mirrored, creation))
+        }
+        let last = TopicID(high: 1, low: 3)
+        apply(.promote(last, .init(isForced: true, gap: 0, sourceEnds: [3, 3])))
+        apply(.seal(last, floors: [3, 3]), .finish(last))
+    }
+
+    /// Runs the completions so far in random order, and ends the node's turn.
+    func turn(after milliseconds: Int64) {
+        time.milliseconds += milliseconds
+        time.wall = Timestamp(milliseconds: 1000 + time.milliseconds)
+        let due = pending.shuffled(using: &source.random)
+        pending = []
+        for completion in due { completion() }
+        node.endTurn()
+    }
+
+    func stop() {
+        node.stop()
+        pending = []
+    }
+
+    private func later<Value>(_ value: Value, _ completion: @escaping (Value) -> Void) {
+        pending.append { completion(value) }
+    }
+
+    func leader(of group: GroupID) -> ClusterView.Leader? { .init(server: 1, term: Term(1)) }
+    func log(_ notice: ControlNotice) {}
+
+    func coordinator(ofPart part: Int) -> Coordinator? {
+        { [unowned self] request, completion in
+            guard case .offsetCommit(let commit) = request else { return }
+            importCount += commit.entries.count
+            #expect(commit.importRound > 0)
+            #expect(commit.entries.allSatisfy { $0.leaderEpoch == -1 && $0.offset >= .zero })
+            later(.offsetCommit(.init(errors: commit.entries.map { _ in nil })), completion)
+        }
+    }
+
+    func send(
+        _ request: SourceRequest, to name: String,
+        then completion: @escaping Completion<SourceResponse>
+    ) {
+        later(source.respond(to: request), completion)
+    }
+
+    func confirmLeadership(of group: GroupID, then completion: @escaping Completion<Void>) {
+        later(.success(()), completion)
+    }
+
+    func control(
+        _ operation: @escaping ControlNode.Operation, then completion: @escaping Completion<Void>
+    ) {
+        later(.success(()), completion)
+    }
+
+    func call(
+        _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
+        then completion: @escaping Completion<[UInt8]>
+    ) {
+        pending.append { [self] in
+            node.answer(kind: kind.rawValue, payload: payload) { self.later($0, completion) }
+        }
+    }
+
+    func perform(_ steps: [MirrorStep], then completion: @escaping Completion<[MirrorPosition]>) {
+        let positions = steps.map { step in
+            let count = step.append.map { append($0, to: step.group) }
+            let (end, mark) = logs[step.group] ?? (.zero, nil)
+            return MirrorPosition(
+                group: step.group, term: Term(1), start: .zero, lastStableOffset: end,
+                highWatermark: end, end: end, mark: mark, isSealed: false,
+                hasOpenTransaction: false,
+                takenCount: count)
+        }
+        later(.success(positions), completion)
+    }
+
+    private func append(_ append: MirrorStep.Append, to group: GroupID) -> Int {
+        var (end, mark) = (append.end, logs[group]?.mark ?? MirrorMark(caughtUp: append.caughtUp))
+        #expect(end == logs[group]?.end ?? .zero)
+        mark.padEnd = max(mark.padEnd, append.padEnd)
+        end = max(end, mark.padEnd)
+        let count =
+            takesBatches ? min(append.batches.count, .random(in: 0..<9, using: &source.random)) : 0
+        for batch in append.batches.prefix(count) {
+            #expect(batch.offsets.upperBound > end)
+            #expect(batch.offsets.lowerBound.rawValue - end.rawValue <= MirroredTopic.gapMax)
+            if let buffer = batch.buffer {
+                #expect(batch.offsets.lowerBound >= end)
+                BatchHeader.stamp(
+                    buffer.mutableBytes, baseOffset: batch.offsets.lowerBound, leaderEpoch: 1)
+                let entry = LogEntry(appended: buffer)
+                #expect(throws: Never.self) { try entry.check() }
+                #expect(entry.endOffset == batch.offsets.upperBound)
+            }
+            if batch.epoch != mark.epoch { mark.begin(epoch: batch.epoch, at: end) }
+            end = batch.offsets.upperBound
+        }
+        logs[group] = (end, mark)
+        return count
+    }
+}

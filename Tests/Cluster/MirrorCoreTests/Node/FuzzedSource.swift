@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Bytes
+import Faults
+import KafkaProtocol
+import MirrorCore
+import Testing
+
+/// A source with one broker, whose responses have extreme numbers and damaged bytes at some rate.
+final class FuzzedSource {
+    static let (topics, start) = (["t1", "t2", "t3", "t4"], Int64(3))
+
+    var random: SplitMix64
+    /// The high watermark of all partitions.
+    var end = start
+    /// Batches that replace those of the next row of a fetch.
+    var nextBatches: [TestBatch]?
+    private(set) var keys: Set<ApiKey> = []
+    private let oddPercent: Int
+
+    init(random: SplitMix64, oddPercent: Int) {
+        (self.random, self.oddPercent) = (random, oddPercent)
+    }
+
+    func respond(to request: SourceRequest) -> Result<SourceResponse, Fault> {
+        keys.insert(request.key)
+        let version = request.versions.randomElement(using: &random) ?? 0
+        var writer = KafkaWriter()
+        request.message.encode(into: &writer, version: version)
+        guard !isOdd, let response = response(to: request.message) else {
+            let codes: [ErrorCode] = [.unreachable, .unsupportedFormat, .batchTooLarge]
+            return .failure(Fault(codes.randomElement(using: &random) ?? .unreachable, "failed"))
+        }
+        writer = KafkaWriter()
+        response.encode(into: &writer, version: version)
+        var bytes = writer.bytes
+        while isOdd { bytes[.random(in: bytes.indices, using: &random)] = odd(0, always: true) }
+        if isOdd { bytes.removeLast(.random(in: bytes.indices, using: &random)) }
+        return .success(SourceResponse(version: version, bytes: bytes))
+    }
+
+    private var isOdd: Bool { Int.random(in: 0..<100, using: &random) < oddPercent }
+    private var code: KafkaErrorCode { KafkaErrorCode(rawValue: odd(0)) }
+
+    private func odd<Number: FixedWidthInteger>(_ value: Number, always: Bool = false) -> Number {
+        guard always || isOdd else { return value }
+        let others: [Number] = [.min, ~0, 0, value &- 1, value &+ 1, 1 << 42, 1 << 62, .max]
+        return others.randomElement(using: &random) ?? value
+    }
+
+    private func make<Row: KafkaStructure>(_ fill: (inout Row) -> Void) -> Row {
+        var row = Row()
+        fill(&row)
+        return row
+    }
+
+    /// A row for each element; some are left out or repeated.
+    private func rows<Element, Row: KafkaStructure>(
+        _ elements: [Element], _ fill: (inout Row, Element) -> Void
+    ) -> [Row] {
+        elements.flatMap { element in
+            [Row](repeating: make { fill(&$0, element) }, count: min(3, Int(odd(1 as UInt8))))
+        }
+    }
+
+    private func response(to message: any KafkaMessage) -> (any KafkaMessage)? {
+        switch message {
+        case let request as MetadataRequest: return metadata(request)
+        case let request as FetchRequest: return fetch(request)
+        case let request as ListOffsetsRequest: return offsets(request)
+        case is OffsetForLeaderEpochRequest: return epochEnds()
+        case is DescribeConfigsRequest: return configs()
+        case is DescribeLogDirsRequest: return sizes()
+        case is DescribeAclsRequest: return rules()
+        case is ListGroupsRequest: return groups()
+        case is OffsetFetchRequest: return commits()
+        case is ConsumerGroupDescribeRequest: return consumers()
+        case is DescribeGroupsRequest: return classicMembers()
+        default:
+            Issue.record("\(type(of: message)) may change the source")
+            return nil
+        }
+    }
+}
+
+// The topic `tN` has the id N and two partitions.
+extension FuzzedSource {
+    private func metadata(_ request: MetadataRequest) -> MetadataResponse {
+        #expect(!request.allowAutoTopicCreation)
+        return make { response in
+            response.clusterId = "c"
+            response.brokers = rows([1]) { ($0.nodeId, $0.host, $0.port) = (odd($1), "b", odd(9)) }
+            response.topics = rows(Array(Self.topics.enumerated())) { row, topic in
+                (row.name, row.errorCode) = (topic.element, code)
+                row.topicId = KafkaUUID(high: 0, low: odd(UInt64(topic.offset + 1)))
+                row.partitions = rows([0, 1]) {
+                    ($0.partitionIndex, $0.leaderId, $0.leaderEpoch) = (odd($1), odd(1), odd(5))
+                }
+            }
+        }
+    }
+
+    private func fetch(_ request: FetchRequest) -> FetchResponse {
+        make { response in
+            (response.errorCode, response.throttleTimeMs) = (code, odd(0))
+            response.responses = rows(request.topics) { topic, asked in
+                (topic.topic, topic.topicId) = (asked.topic, asked.topicId)
+                topic.partitions = rows(asked.partitions) { row, asked in
+                    (row.partitionIndex, row.errorCode) = (odd(asked.partition), code)
+                    (row.logStartOffset, row.highWatermark) = (odd(Self.start), odd(end))
+                    let bases = stride(from: asked.fetchOffset, to: end, by: 2).prefix(3)
+                    row.records = .bytes((nextBatches.take() ?? bases.map(batch)).flatMap(\.bytes))
+                }
+            }
+        }
+    }
+
+    private func batch(at base: Int64) -> TestBatch {
+        TestBatch(
+            base: odd(base), lastDelta: odd(1), count: odd(2),
+            attributes: isOdd ? .random(in: 0..<64, using: &random) : 0, epoch: odd(5),
+            producer: odd(1), length: odd(53), magic: odd(2))
+    }
+
+    private func offsets(_ request: ListOffsetsRequest) -> ListOffsetsResponse {
+        make { response in
+            response.topics = rows(request.topics) { topic, asked in
+                topic.name = asked.name
+                topic.partitions = rows(asked.partitions) { row, asked in
+                    (row.partitionIndex, row.errorCode) = (odd(asked.partitionIndex), code)
+                    row.offset = odd(asked.timestamp == -2 ? Self.start : end)
+                }
+            }
+        }
+    }
+
+    private func epochEnds() -> OffsetForLeaderEpochResponse {
+        make { response in
+            response.topics = rows(Self.topics) { topic, name in
+                topic.topic = name
+                topic.partitions = rows([0, 1]) {
+                    ($0.partition, $0.leaderEpoch, $0.endOffset) = (odd($1), odd(5), odd(end))
+                }
+            }
+        }
+    }
+
+    private func configs() -> DescribeConfigsResponse {
+        make { response in
+            response.results = rows(Self.topics) { result, name in
+                (result.resourceName, result.errorCode) = (name, code)
+                result.configs = rows(["retention.ms", "segment.bytes", "max.message.bytes"]) {
+                    ($0.name, $0.value) = ($1, "\(odd(1 << 20 as Int64))")
+                }
+            }
+        }
+    }
+
+    private func sizes() -> DescribeLogDirsResponse {
+        make { response in
+            response.results = rows([Self.topics]) { result, names in
+                result.topics = rows(names) { topic, name in
+                    topic.name = name
+                    topic.partitions = rows([0, 1]) {
+                        ($0.partitionIndex, $0.partitionSize) = (odd($1), odd(9))
+                    }
+                }
+            }
+        }
+    }
+
+    private func rules() -> DescribeAclsResponse {
+        make { response in
+            response.resources = rows(Self.topics) { row, name in
+                (row.resourceType, row.resourceName, row.patternType) = (odd(2), name, odd(3))
+                row.acls = rows(["User:a", "a"]) {
+                    ($0.principal, $0.host) = ($1, "*")
+                    ($0.operation, $0.permissionType) = (odd(3), odd(3))
+                }
+            }
+        }
+    }
+
+    private func groups() -> ListGroupsResponse {
+        make { ($0.errorCode, $0.groups) = (code, rows(["g", "h"]) { $0.groupId = $1 }) }
+    }
+
+    private func commits() -> OffsetFetchResponse {
+        make { response in
+            response.topics = rows(Self.topics) { topic, name in
+                topic.name = name
+                topic.partitions = rows([0, 1]) {
+                    ($0.partitionIndex, $0.committedOffset, $0.errorCode) = (
+                        odd($1), odd(end), code
+                    )
+                }
+            }
+        }
+    }
+
+    private func consumers() -> ConsumerGroupDescribeResponse {
+        make { $0.groups = rows([0]) { row, _ in row.errorCode = isOdd ? code : .groupIdNotFound } }
+    }
+
+    private func classicMembers() -> DescribeGroupsResponse {
+        make { response in
+            response.groups = rows([0]) { row, _ in
+                row.members = rows(isOdd ? [0, 0xff] : []) {
+                    $0.memberMetadata = [0, 0, $1, 0, 0, 0]
+                }
+            }
+        }
+    }
+}

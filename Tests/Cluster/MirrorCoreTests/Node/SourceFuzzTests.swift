@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Faults
+import KafkaProtocol
+import Records
+import TestSupport
+import Testing
+
+@testable import MirrorCore
+
+@Suite("A node with an untrusted source")
+struct SourceFuzzTests {
+    /// Copies a source that grows for two seconds, then runs all commands; returns their faults.
+    private func run(_ server: FakeServer) -> [Fault?] {
+        defer { server.stop() }
+        for turn in 0..<120 {
+            if turn < 40 { server.source.end += 2 }
+            server.turn(after: 50)
+        }
+        var faults: [Fault?] = []
+        let commands = server.node.commands
+        commands.add("m", topics: ["*"], groups: ["*"], isDryRun: true) {
+            _ = $0.value?.seconds
+            faults.append($0.failure)
+        }
+        commands.add("m", topics: ["*"], groups: ["*"], isDryRun: false) {
+            faults.append($0.failure)
+        }
+        commands.status(of: nil) { faults.append($0.failure) }
+        commands.sync("m", groups: []) { faults.append($0.failure) }
+        commands.rules(of: "m") { faults.append($0.failure) }
+        commands.promote(["t1"], isForced: false, gap: 0, isDryRun: false) {
+            faults.append($0.failure)
+        }
+        for _ in 0..<1000 where faults.count < 6 { server.turn(after: 250) }
+        #expect(faults.count == 6, "a command has not completed")
+        return faults
+    }
+
+    @Test("copies all records and offsets while the source is sound") func sound() {
+        let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
+        // The fake server commits nothing, so a promotion that has passed its checks never ends.
+        #expect(run(server).compactMap(\.?.code) == [.deadlineExceeded])
+        #expect(server.logs.values.map(\.end.rawValue) == [83, 83, 83, 83])
+        #expect(server.importCount > 0)
+        #expect(server.source.keys.isSuperset(of: [.describeLogDirs, .describeGroups]))
+    }
+
+    @Test(
+        "never traps, appends only valid batches in order, and completes every command",
+        arguments: 0..<40 as Range<UInt64>)
+    func mutated(number: UInt64) {
+        let percent = [1, 2, 4, 10][Int(number % 4)]
+        _ = run(FakeServer(FuzzedSource(random: TestSeed.generator(number), oddPercent: percent)))
+    }
+
+    @Test("appends no batch that ends before the source's start after padding to that start")
+    func batchBeforeStart() {
+        let server = FakeServer(FuzzedSource(random: TestSeed.generator(), oddPercent: 0))
+        server.source.nextBatches = [TestBatch(base: 1, lastDelta: 0, count: 1)]
+        (server.source.end, server.takesBatches) = (5, false)
+        for _ in 0..<15 { server.turn(after: 20) }
+        server.takesBatches = true
+        _ = run(server)
+    }
+}
