@@ -105,6 +105,8 @@ final class PartitionCopy {
         pause = min(2 * pause, Self.pauses.upperBound)
     }
 
+    private func recover() { (failure, pause) = (nil, Self.pauses.lowerBound) }
+
     // MARK: The log
 
     /// Returns the next step for the log, if there is one.
@@ -155,10 +157,11 @@ final class PartitionCopy {
                 || found.mark?.padEnd ?? .zero < run.padEnd
         else {
             run.blockedSince = nil
-            return
+            return recover()
         }
         run.queue = append.batches[count...] + run.queue
         (run.claims, run.hasNews, due) = (claims + run.claims, true, now + Self.appendPause)
+        if found.end > append.end { recover() }
         run.blockedSince = found.end > append.end ? now : run.blockedSince ?? now
         guard now - (run.blockedSince ?? now) > Self.patience else { return }
         fail(found.obstacle ?? "the log waits for a commit", at: now)
@@ -214,7 +217,8 @@ final class PartitionCopy {
         )
         clock.note(sourceEnd: bounds.upperBound, at: asked)
         if let position { clock.note(end: position.end) }
-        if run.blockedSince == nil { (failure, pause) = (nil, Self.pauses.lowerBound) }
+        // With batches, only their append shows that the copy works again.
+        if run.queue.isEmpty, !isWriting { recover() }
         return fetched.batches.count
     }
 

@@ -187,6 +187,9 @@ final class MirrorLedger {
                         "a transaction hangs in \(replica.name)")
                     try expect(
                         replica.log.logStartOffset.rawValue == log.start
+                            || replica.log.logStartOffset > Offset(log.start)
+                                && replica.log.logStartOffset <= world.records.trims[replica.group]
+                                    ?? .zero
                             || topic.mirrorSettings?.followsSource != true,
                         "\(replica.name) starts at \(replica.log.logStartOffset), not \(log.start)")
                 }
@@ -284,7 +287,8 @@ final class MirrorLedger {
             copied.allSatisfy { $0.serial ?? 0 < fork ?? .max },
             "continues a history that the source has lost")
         let isIntact = !mayHaveLost && !world.records.mayHaveLostRecords(replica.group)
-        for entry in acknowledged[replica.group] ?? [] where isIntact {
+        let trimmed = world.records.trims[replica.group]?.rawValue ?? 0
+        for entry in acknowledged[replica.group] ?? [] where isIntact && entry.offset >= trimmed {
             try expect(visible.contains(entry), "has lost the new record at offset \(entry.offset)")
             let passed = offsets.first {
                 $0.place.topic == replica.group.topic.number

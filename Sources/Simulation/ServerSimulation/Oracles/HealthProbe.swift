@@ -22,12 +22,15 @@ struct HealthProbe {
     func run() {
         let deadline = timeline.now + Self.healingMax
         while timeline.failure == nil {
-            let health = survey()?.health
+            // A mirror that has stopped waits for its operator.
+            let problems = survey()?.health.problems.filter {
+                !$0.isWarning && !$0.name.hasPrefix("mirror-")
+            }
             // Damage that no server has found yet is beyond the status.
-            if health?.isHealthy == true, !world.machines.contains(where: hasLatentDamage) { break }
+            if problems?.isEmpty == true, !world.machines.contains(where: hasLatentDamage) { break }
             guard timeline.now < deadline else {
                 return timeline.fail(
-                    "the status stays unhealthy: \(health?.problems.first?.message ?? "")")
+                    "the status stays unhealthy: \(problems?.first?.message ?? "")")
             }
             timeline.run(until: timeline.now + 100)
         }

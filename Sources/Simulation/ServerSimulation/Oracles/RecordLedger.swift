@@ -38,7 +38,7 @@ final class RecordLedger {
     /// The partitions that may have lost acknowledged records.
     private var damaged: Set<GroupID> = []
     /// The highest offset before which an operator has asked to delete each partition's records.
-    private var trims: [GroupID: Offset] = [:]
+    private(set) var trims: [GroupID: Offset] = [:]
     /// The highest durable log start of each partition, and the term in which it was seen first.
     private var starts: [GroupID: (offset: Offset, term: Term)] = [:]
     private var producerIDs: Set<Int64> = []

@@ -25,8 +25,15 @@ extension Log {
 
     /// The log start offset that follows from the source's; 0 if the log has its own retention.
     package var followedStart: Offset {
-        settings.followsSource && state == .open && !awaitsRewrite
-            ? min(sourceStart, highWatermark) : .zero
+        guard state == .open, !awaitsRewrite else { return .zero }
+        var start = settings.followsSource ? sourceStart : .zero
+        // The decision to miss offsets outlasts the settings: nothing else ends a transaction before them.
+        if let mark = mirrorMark, mark.phase == .copying, let open = firstOpenOffset,
+            open < mark.padEnd
+        {
+            start = max(start, mark.padEnd)
+        }
+        return min(start, highWatermark)
     }
 
     /// The number of transactions without a marker.
