@@ -207,12 +207,20 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     first = commit("first")
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     commit("the passes")
-    assert status() == (1, ["repairs", "model"], f"2 of 27 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 29 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 27 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 29 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
+
+
+def test_the_stage_of_mirrors_passes_only_with_kafka(ci, tmp_path):
+    passes = write_passes(ci, tmp_path, "abc", mirrors=None)
+    status, _, calls = ci("soak mirrors")
+    assert status == 0 and "pytest" not in calls[-1] and "mirrors" not in passes.read_text()
+    status, _, calls = ci("soak mirrors", KAFKA="kafka.jar")
+    assert status == 0 and "test_mirror" in calls[-1] and "mirrors" in passes.read_text()
 
 
 def test_a_soak_keeps_the_logs_of_other_stages(ci, tmp_path):
