@@ -395,6 +395,7 @@ static _Noreturn void usage(int status) {
             "  --seconds SECONDS     keyed: the measured time (default: 10)\n"
             "  --full-speed          keyed: ignore --rate, and consume only afterwards\n"
             "  --samples FILE        keyed: where to write the times of each record\n"
+            "  --read-from HOST:PORT keyed: the servers of the consumer, such as a mirror\n"
             "transactions and commits take --producers, --warm-up and --seconds too;\n"
             "--records is the number of records in a transaction\n");
     exit(status);
@@ -426,7 +427,7 @@ static void add_setting(const char **settings, int *count, const char *setting) 
 static void read_options(int count, char **arguments) {
     enum { BROKERS = 256, TOPIC, RECORDS, SIZE, RATE, CODEC, ACKS, LINGER, IDEMPOTENT, CHECK,
            TIMEOUT, HELP, PARTITIONS, REPLICAS, SET, PRODUCERS, WARM_UP, SECONDS, FULL_SPEED,
-           SAMPLES };
+           SAMPLES, READ_FROM };
     static const struct option names[] = {
         {"brokers", 1, 0, BROKERS}, {"topic", 1, 0, TOPIC},   {"records", 1, 0, RECORDS},
         {"size", 1, 0, SIZE},       {"rate", 1, 0, RATE},     {"codec", 1, 0, CODEC},
@@ -434,7 +435,8 @@ static void read_options(int count, char **arguments) {
         {"check", 0, 0, CHECK},     {"timeout", 1, 0, TIMEOUT}, {"help", 0, 0, HELP},
         {"partitions", 1, 0, PARTITIONS}, {"replicas", 1, 0, REPLICAS}, {"set", 1, 0, SET},
         {"producers", 1, 0, PRODUCERS},   {"warm-up", 1, 0, WARM_UP},   {"seconds", 1, 0, SECONDS},
-        {"full-speed", 0, 0, FULL_SPEED}, {"samples", 1, 0, SAMPLES},   {0}};
+        {"full-speed", 0, 0, FULL_SPEED}, {"samples", 1, 0, SAMPLES},
+        {"read-from", 1, 0, READ_FROM},   {0}};
     int option;
     while ((option = getopt_long(count, arguments, "X:", names, NULL)) != -1) {
         switch (option) {
@@ -456,6 +458,7 @@ static void read_options(int count, char **arguments) {
         case SECONDS: options.seconds = duration(optarg); break;
         case FULL_SPEED: options.full_speed = true; break;
         case SAMPLES: options.samples = optarg; break;
+        case READ_FROM: options.read_from = optarg; break;
         case SET: add_setting(options.topic_config, &options.topic_config_count, optarg); break;
         case 'X': add_setting(options.config, &options.config_count, optarg); break;
         case HELP: usage(0);

@@ -11,7 +11,7 @@
 enum { CONFIG_MAX = 64 };
 
 struct options {
-    const char *mode, *brokers, *topic, *codec, *acks, *linger, *samples;
+    const char *mode, *brokers, *topic, *codec, *acks, *linger, *samples, *read_from;
     const char *config[CONFIG_MAX], *topic_config[CONFIG_MAX];
     int config_count, topic_config_count;
     int64_t records;

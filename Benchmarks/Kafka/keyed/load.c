@@ -110,6 +110,8 @@ static void note_read(const rd_kafka_message_t *message) {
 
 static void *consume(void *unused) {
     rd_kafka_conf_t *config = configure(RD_KAFKA_CONSUMER);
+    if (options.read_from)
+        set(config, "bootstrap.servers", options.read_from);
     set(config, "enable.partition.eof", "false");
     // With a full queue the client pauses for a second, which would slow down the check.
     set(config, "queued.max.messages.kbytes", "1048576");
