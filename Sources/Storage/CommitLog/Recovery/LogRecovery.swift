@@ -304,10 +304,11 @@ struct LogRecovery {
             let store = stores[number]
             let next = stores[number + 1].header
             var end = store.fileSize
-            if isBelowStart(number) {
-                // The removal of this segment, or of a later one, was interrupted.
-            } else if let stated = store.header.end(before: next), stated.size <= store.fileSize {
+            if let stated = store.header.end(before: next), stated.size <= store.fileSize {
+                // Also below the start: a leader sends such entries, and spare room is none.
                 end = stated.size
+            } else if isBelowStart(number) {
+                // The removal of this segment, or of a later one, was interrupted.
             } else {
                 end = try findEnd(of: store, before: next)
             }

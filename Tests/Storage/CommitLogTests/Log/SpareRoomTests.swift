@@ -54,6 +54,18 @@ struct SpareRoomTests {
         #expect(sizes.reduce(0, +) == Int(harness.log.size))
     }
 
+    @Test("that a power failure brings back is no part of a segment below the log start")
+    func belowStart() throws {
+        let harness = try LogHarness { $0.segmentSizeMax = 2000 }
+        try harness.append(0..<40)
+        harness.log.moveLogStart(to: 39)
+        try harness.log.close()
+        let size = try LogHarness(disk: harness.disk.copy(seed: 1), seed: 2).log.size
+        try #require(harness.disk.contents(path) != nil)
+        harness.disk.mutate(path) { $0 += [UInt8](repeating: 0, count: 659) }
+        #expect(try LogHarness(disk: harness.disk, seed: 2).log.size == size)
+    }
+
     @Test("is no torn tail after a crash")
     func afterCrash() throws {
         let harness = try makeHarness()
