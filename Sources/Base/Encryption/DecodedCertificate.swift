@@ -79,6 +79,13 @@ package struct DecodedCertificate: Sendable {
         try? Array(extensions.subjectAlternativeNames ?? SubjectAlternativeNames())
     }
 
+    /// The host names that the certificate is for, in lower case.
+    var hostNames: [String] {
+        (alternativeNames ?? []).compactMap {
+            if case .dnsName(let name) = $0 { name.lowercased() } else { nil }
+        }
+    }
+
     /// The name of the owner: the one `spiffe://` URI, else the one common name; `nil` if there are
     /// several, or none.
     var name: String? {

@@ -200,12 +200,3 @@ public final class TLSContexts: Sendable {
         }
     }
 }
-
-extension DecodedCertificate {
-    /// The host names that the certificate is for, in lower case.
-    fileprivate var hostNames: [String] {
-        (alternativeNames ?? []).compactMap {
-            if case .dnsName(let name) = $0 { name.lowercased() } else { nil }
-        }
-    }
-}
