@@ -317,9 +317,11 @@ final class MirrorLedger {
             guard stop == nil, !world.hasClockJumped, replica.log.mirrorMark != nil,
                 !accepted.contains(replica.group)
             else { return }
-            return try expect(
-                Self.values(actual) == Self.values(expected),
-                "has the values \(Self.values(actual)), not \(Self.values(expected))")
+            let (found, wanted) = (
+                Self.values(actual.filter { $0.offset >= trimmed }),
+                Self.values(expected.filter { $0.offset >= trimmed })
+            )
+            return try expect(found == wanted, "has the values \(found), not \(wanted)")
         }
         let hasMissed = replica.log.mirrorMark?.missed.isEmpty == false
         if hasMissed { world.timeline.mark(.mirrorMissed) }
