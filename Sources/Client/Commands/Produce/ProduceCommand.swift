@@ -136,7 +136,9 @@ struct ProduceCommand: Verb {
     private func ensureTopic(_ client: CordwoodClient, _ session: Session) async throws -> Topic {
         if let topic = try await existingTopic(client, session) { return topic }
         do {
-            let made = try await client.createTopic(topic)
+            let made =
+                try await create == true
+                ? client.createTopic(topic) : client.createTopic(automatically: topic)
             session.console.say(
                 "created \(topic), \(HumanText.noun(made.partitionCount, "partition"))")
             return made

@@ -32,6 +32,17 @@ extension CordwoodClient {
         }
         request.settings = settings
         request.validateOnly = validateOnly
+        return try await create(request)
+    }
+
+    /// Creates a topic for a producer that has not asked for it, unless a mirror covers the name.
+    package func createTopic(automatically name: String) async throws(CordwoodError) -> Topic {
+        try await create(.with { ($0.name, $0.automatic) = (name, true) })
+    }
+
+    private func create(_ request: Cordwood_V1_CreateTopicRequest) async throws(CordwoodError)
+        -> Topic
+    {
         let answer = try await servers.call { server, options in
             try await server.topics.createTopic(request, options: options)
         }

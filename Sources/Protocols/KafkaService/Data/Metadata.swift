@@ -102,9 +102,7 @@ extension RequestHandlers {
         _ name: String, in scope: RequestScope
     ) async throws(Fault) -> TopicDescription {
         let admin = try scope.recording(.createTopic()).admin(ofTopic: name, for: .create)
-        guard !broker.isMirrored(name) else {
-            throw Fault(.topicNotFound, "topic \(name) is left to a mirror")
-        }
+        try broker.checkIsNotMirrored(name)
         do throws(Fault) {
             let topic = try await admin.create(partitionCount: nil, settings: [:])
             logger.info(

@@ -223,6 +223,9 @@ public nonisolated struct Cordwood_V1_CreateTopicRequest: Sendable {
   /// Whether to check the request without creating the topic.
   public var validateOnly: Bool = false
 
+  /// Whether a producer creates the topic unasked. A name that a mirror covers is then refused.
+  public var automatic: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -875,7 +878,7 @@ nonisolated extension Cordwood_V1_OffsetRange: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension Cordwood_V1_CreateTopicRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".CreateTopicRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}partition_count\0\u{1}settings\0\u{3}validate_only\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}partition_count\0\u{1}settings\0\u{3}validate_only\0\u{1}automatic\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -887,6 +890,7 @@ nonisolated extension Cordwood_V1_CreateTopicRequest: SwiftProtobuf.Message, Swi
       case 2: try { try decoder.decodeSingularInt32Field(value: &self.partitionCount) }()
       case 3: try { try decoder.decodeMapField(fieldType: SwiftProtobuf._ProtobufMap<SwiftProtobuf.ProtobufString,SwiftProtobuf.ProtobufString>.self, value: &self.settings) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.validateOnly) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.automatic) }()
       default: break
       }
     }
@@ -905,6 +909,9 @@ nonisolated extension Cordwood_V1_CreateTopicRequest: SwiftProtobuf.Message, Swi
     if self.validateOnly != false {
       try visitor.visitSingularBoolField(value: self.validateOnly, fieldNumber: 4)
     }
+    if self.automatic != false {
+      try visitor.visitSingularBoolField(value: self.automatic, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -913,6 +920,7 @@ nonisolated extension Cordwood_V1_CreateTopicRequest: SwiftProtobuf.Message, Swi
     if lhs.partitionCount != rhs.partitionCount {return false}
     if lhs.settings != rhs.settings {return false}
     if lhs.validateOnly != rhs.validateOnly {return false}
+    if lhs.automatic != rhs.automatic {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

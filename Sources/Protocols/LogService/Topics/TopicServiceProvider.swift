@@ -32,11 +32,12 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             }
             let count = request.partitionCount == 0 ? nil : Int(request.partitionCount)
             let change = AuditChange.createTopic(partitions: count, settings: request.settings)
-            let topic = try await scope.recording(change.dryRun(request.validateOnly))
+            let admin = try scope.recording(change.dryRun(request.validateOnly))
                 .admin(ofTopic: request.name, for: .create)
-                .create(
-                    partitionCount: count, settings: request.settings,
-                    validateOnly: request.validateOnly)
+            if request.automatic { try broker.checkIsNotMirrored(request.name) }
+            let topic = try await admin.create(
+                partitionCount: count, settings: request.settings,
+                validateOnly: request.validateOnly)
             return .with { $0.topic = Cordwood_V1_Topic(topic, in: scope) }
         }
     }

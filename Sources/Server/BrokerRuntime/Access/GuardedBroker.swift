@@ -144,8 +144,13 @@ public struct GuardedBroker: Sendable {
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }
 
-    /// Whether a mirror would create the topic with a name.
-    package func isMirrored(_ name: String) -> Bool { broker.isMirrored(name) }
+    /// Throws if a mirror would create the topic with a name, so that no client does it unasked.
+    package func checkIsNotMirrored(_ name: String) throws(Fault) {
+        guard broker.isMirrored(name) else { return }
+        throw Fault(
+            .topicNotFound, "topic \(name) does not exist, and is left to a mirror",
+            hint: "Create it at the mirror's source.")
+    }
 
     /// The servers of the cluster; empty for a server without one.
     public var servers: [ServerDescription] { broker.servers }
