@@ -249,8 +249,9 @@ class KafkaServer(Server):
         with open(self.log_path, "wb") as log:
             output = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": subprocess.STDOUT}
             if not self.data.exists():
-                subprocess.run(java("kafka.tools.StorageTool", "format", "--cluster-id",
-                                    self.cluster_id, "--config", file), check=True, **output)
+                status = subprocess.call(java("kafka.tools.StorageTool", "format", "--cluster-id",
+                                              self.cluster_id, "--config", file), **output)
+                assert status == 0, self.log()
             self.process = subprocess.Popen(
                 java(f"-Djava.io.tmpdir={self.directory}", *self.options, "kafka.Kafka", file),
                 **output)

@@ -222,7 +222,8 @@ def test_a_pause_outlasts_the_retention_of_the_source(source, target, has_retent
     target.restart()
     assert target.wait_for(topic, lambda row: row["missed"])["missed"] == {"first": 5, "end": 10}
     kept = dict(enumerate(texts(5))) if has_retention else {}
-    eventually(lambda: target.read(topic) == kept | source.read(topic))
+    eventually(lambda: target.offset(topic, EARLIEST) == (0 if has_retention else 10))
+    assert target.read(topic) == kept | source.read(topic)
 
 
 def test_a_pause_outlasts_a_tombstone(source, target):
@@ -243,7 +244,7 @@ def test_a_pause_outlasts_a_tombstone(source, target):
 
 def test_topics_partitions_and_settings_are_followed(source, target):
     prefix = unused("shop")
-    first, second, taken, absent = (f"{prefix}.{name}" for name in "abcd")
+    first, second, taken = (f"{prefix}.{name}" for name in "abc")
     source.topic({"retention.ms": 10**9, "max.message.bytes": 500_000}, name=first)
     source.topic(name=taken)
     target.topic(name=taken)
@@ -268,12 +269,21 @@ def test_topics_partitions_and_settings_are_followed(source, target):
     assert target.setting(second, "retention.ms") == source.setting(second, "retention.ms")
     target.run("topic", "config", first, "--reset", "retention.ms")
     assert target.setting(first, "retention.ms") == str(10**8)
+    assert other not in target.metadata().topics
 
-    with Wire(target.first) as wire:
-        assert wire.ask(metadata([absent], creates=True)).topics[0].error_code != NONE
-    target.attempt("produce", absent, "--timeout", "1s", text="local\n")
-    assert not {absent, other} & target.metadata().topics.keys()
-    assert absent not in source.metadata().topics
+
+@pytest.mark.parametrize("client", ["kafka", "command"])
+def test_a_matching_name_is_not_created_automatically(source, target, client):
+    topic = unused("absent")
+    target.add(f"{topic}*")
+    if client == "kafka":
+        with Wire(target.first) as wire:
+            assert wire.ask(metadata([topic], creates=True)).topics[0].error_code != NONE
+    else:
+        target.attempt("produce", topic, text="local\n")
+    assert topic not in target.metadata().topics and topic not in source.metadata().topics
+    source.write(source.topic(name=topic), texts(3))
+    target.check(source, topic)
 
 
 @needs_kafka
@@ -337,8 +347,9 @@ def test_a_mirror_topic_can_be_tiered(source, make_side, bucket):
 
     def write_and_evict():
         start = source.offset(topic)
+        # The last batches of an idempotent producer would stay on the disk.
         for _ in range(3):
-            source.write(topic, texts(6, "x" * 100_000))
+            source.write(topic, texts(6, "x" * 100_000), **{"enable.idempotence": False})
         eventually(lambda: target.offset(topic, tiers.EARLIEST_LOCAL, version=11) > start,
                    2 * SECONDS, "the eviction")
         target.restart()

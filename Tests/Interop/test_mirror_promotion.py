@@ -244,14 +244,15 @@ def test_a_promotion_is_finished_after_all_servers_have_died(source, targets):
         source.write(topic, texts(5), partition)
     targets.add(topic)
     targets.run("topic", "config", topic, "--set", "replicas=1")
+    eventually(lambda: len(targets.metadata().topics[topic].partitions[0].replicas) == 1)
     for partition in range(3):
         targets.catch_up(source, topic, partition)
-    targets.run("cluster", "move", topic, 0, "--to", 2, "--wait")
-    targets.servers[2].crash()
+    targets.servers[targets.leader(topic)].crash()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         # Partition 0 has no leader, so the command cannot end.
-        pool.submit(targets.attempt, "mirror", "promote", topic, "--force", "--yes")
-        eventually(lambda: targets.mirrored(topic)["phase"] == "promoting")
+        command = pool.submit(targets.attempt, "mirror", "promote", topic, "--force", "--yes")
+        eventually(lambda: command.done() or targets.mirrored(topic)["phase"] == "promoting")
+        assert targets.mirrored(topic)["phase"] == "promoting", command.result()
         targets.restart()
     eventually(lambda: targets.mirrored(topic)["phase"] == "promoted")
     for partition in range(3):

@@ -16,6 +16,7 @@ from confluent_kafka.admin import (
 
 from certificates import Authority
 from cluster import SECONDS
+from launcher import next_address
 from mirrors import (  # noqa: F401
     KAFKA, Cordwood, Source, defining, make_side, source, texts, unused)
 from server import eventually
@@ -28,14 +29,14 @@ USER, PASSWORD = CLIENT, "pass=word, of.shop"
 SCRAM = "SCRAM-SHA-256,SCRAM-SHA-512"
 # The protocol and the mechanisms of each listener.
 LISTENERS = {"scram": ("SASL_PLAINTEXT", SCRAM), "tls": ("SASL_SSL", f"PLAIN,OAUTHBEARER,{SCRAM}"),
-             "mutual": ("SSL", "")}
+             "mutual": ("SSL", ""), "unnamed": ("SASL_SSL", SCRAM)}
 SESSION_SECONDS = 5
 
 
 def secure_cordwood(side, certificate, key):
     side.set({"tls.cert": certificate, "tls.key": key, "tls.ca": side.authority.certificate,
               "tls.mode": "off", "kafka.sasl.session": f"{SESSION_SECONDS}s",
-              **side.issuer.settings()})
+              **side.issuer.settings(prefix="none")})
     for name, (protocol, mechanisms) in LISTENERS.items():
         side.set({f"listen.kafka.named.{name}.{key}": value for key, value in {
             "address": side.addresses[name], "sasl.mechanisms": mechanisms,
@@ -92,11 +93,12 @@ def secured(binary, tmp_path_factory):
     """A source on whose usual port everything is allowed.
 
     On the others, a user may read the topics and groups `orders*`. The certificate is valid for
-    127.0.0.1, but not for localhost."""
+    127.0.0.1, but neither for localhost nor for the address of the listener `unnamed`."""
     directory = tmp_path_factory.mktemp("secured")
     side = Source(binary, directory)
     side.authority = Authority(directory / "ca")
     side.addresses = {name: f"127.0.0.1:{port}" for name, port in zip(LISTENERS, free_ports(3))}
+    side.addresses["unnamed"] = f"{next_address()}:9094"
     with TokenIssuer() as side.issuer:
         (secure_kafka if KAFKA else secure_cordwood)(
             side, *side.authority.issue("server", host="source.invalid"))
@@ -157,8 +159,8 @@ def test_a_login_with_the_least_rights(secured, make_side, tmp_path, listener, m
 
 @pytest.mark.parametrize("mistake, words", [
     ("password", ["password"]), ("secret", ["invalid_client"]),
-    ("host", ["localhost", "certificate"]), ("authority", ["certificate"])],
-    ids=["password", "secret", "host", "authority"])
+    ("host", ["localhost", "certificate"]), ("address", ["certificate"]),
+    ("authority", ["certificate"])], ids=["password", "secret", "host", "address", "authority"])
 def test_a_wrong_login_is_named_while_another_source_continues(
         secured, source, make_side, tmp_path, mistake, words):
     mechanism = "OAUTHBEARER" if mistake == "secret" else "SCRAM-SHA-512"
@@ -166,6 +168,7 @@ def test_a_wrong_login_is_named_while_another_source_continues(
     wrong = {
         "host": {"mirror.sources.old.bootstrap":
                  secured.addresses["tls"].replace("127.0.0.1", "localhost")},
+        "address": {"mirror.sources.old.bootstrap": secured.addresses["unnamed"]},
         "authority": {"mirror.sources.old.tls.ca": Authority(tmp_path / "other").certificate},
     }.get(mistake) or login(secured, tmp_path, mechanism=mechanism, password="mistaken")
     target = make_side(Cordwood, 1, right | defining(source.kafka, "sound"))
@@ -213,13 +216,15 @@ def test_the_printed_commands_create_the_rules_of_the_source(secured, make_side)
     grant(secured, rule("TOPIC", "orders-secret", "WRITE", permission="DENY", host="127.0.0.9"),
           rule("GROUP", "it's a group; really", "READ", user="CN=Ann Lee,O=Shop"),
           rule("TRANSACTIONAL_ID", "billing-", "WRITE", "PREFIXED", user="*"),
-          rule("BROKER", "kafka-cluster", "IDEMPOTENT_WRITE"))
+          rule("BROKER", "kafka-cluster", "IDEMPOTENT_WRITE"),
+          rule("BROKER", "kafka-cluster", "ALL", user="ANONYMOUS"))
     found = target.json("mirror", "rules", "old")
     assert found["refused"] == []
     for command in found["commands"]:
         program, *words = shlex.split(command)
         assert program == "cordwood" and command in target.run("mirror", "rules", "old")
         target.run(*words)
+    target.run("acl", "mode", "enforce")
     assert rules_of(target) == rules_of(secured)
 
 
