@@ -244,10 +244,12 @@ def test_a_promotion_is_finished_after_all_servers_have_died(source, targets):
         source.write(topic, texts(5), partition)
     targets.add(topic)
     targets.run("topic", "config", topic, "--set", "replicas=1")
-    eventually(lambda: len(targets.metadata().topics[topic].partitions[0].replicas) == 1)
+    # The move is refused until the partition is placed on one server.
+    eventually(lambda: not targets.attempt(
+        "cluster", "move", topic, 0, "--to", 2, "--wait").returncode)
     for partition in range(3):
         targets.catch_up(source, topic, partition)
-    targets.servers[targets.leader(topic)].crash()
+    targets.servers[2].crash()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         # Partition 0 has no leader, so the command cannot end.
         command = pool.submit(targets.attempt, "mirror", "promote", topic, "--force", "--yes")
