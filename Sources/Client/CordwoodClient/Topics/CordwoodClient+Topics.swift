@@ -37,7 +37,9 @@ extension CordwoodClient {
 
     /// Creates a topic for a producer that has not asked for it, unless a mirror covers the name.
     package func createTopic(automatically name: String) async throws(CordwoodError) -> Topic {
-        try await create(.with { ($0.name, $0.automatic) = (name, true) })
+        var request = Cordwood_V1_CreateTopicRequest()
+        (request.name, request.automatic) = (name, true)
+        return try await create(request)
     }
 
     private func create(_ request: Cordwood_V1_CreateTopicRequest) async throws(CordwoodError)

@@ -91,8 +91,11 @@ final class PartitionCopy {
     }
 
     /// The milliseconds by which the partition is behind its source, at most.
-    func lag(at now: Timestamp) -> Int64 {
-        let lag = max(0, now.milliseconds(since: clock.time > .none ? clock.time : began))
+    ///
+    /// - Parameter mark: The log's, for a copy that has not read its position yet.
+    func lag(at now: Timestamp, mark: MirrorMark? = nil) -> Int64 {
+        let time = max(clock.time, mark?.caughtUp ?? .none)
+        let lag = max(0, now.milliseconds(since: time > .none ? time : began))
         // A fetch that waits at the end would have returned a new record.
         let isAtEnd = failure == nil && run?.verified != nil && position?.end == clock.sourceEnd
         return isAtEnd && lag <= 3 * Int64(Fetcher.waitMax) ? 0 : lag

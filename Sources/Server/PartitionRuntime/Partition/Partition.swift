@@ -49,6 +49,8 @@ public final class Partition: Sendable {
         var term = Term.zero
         /// The term in which this node leads the partition; `nil` if it does not.
         var leadingTerm: Term?
+        /// Whether the log had the beginning of a promotion's seal when that term began.
+        var isSealing = false
         /// Whether the replica here knows another one that leads.
         var follows = false
         /// Whether the replica here lacks records that its leader committed long ago.
@@ -179,12 +181,12 @@ public final class Partition: Sendable {
 
     /// Notes the term in which this node leads the partition and takes its records; `nil` if it does
     /// not.
-    func setLeading(inTerm term: Term?) {
+    func setLeading(inTerm term: Term?, isSealing: Bool = false) {
         guard published.withLock({ $0.leadingTerm != term }) else { return }
         if term != nil { disk.meters.countLeadership() }
         onLeadership?(self, term)
         change {
-            $0.leadingTerm = term
+            ($0.leadingTerm, $0.isSealing) = (term, isSealing)
             $0.followers = []
         }
     }
@@ -337,12 +339,22 @@ public final class Partition: Sendable {
     /// Refuses a batch until the topic is promoted, and then while it would overtake a refused one.
     private func checkPromotion(_ phase: MirroredTopic.Phase, for batch: BatchBuffer) throws(Fault)
     {
-        let outcome =
-            phase.refusal.map { .failure(Fault($0, topic: topic)) }
-            ?? Result<_, Fault>.success(batch)
+        let outcome = try refusal(in: phase).map { .failure($0) } ?? Result<_, Fault>.success(batch)
         if batch.count >= BatchHeader.size { try keepOrder(of: batch, after: outcome) }
         _ = try outcome.get()
     }
+
+    /// The fault for records in a phase of a mirror.
+    ///
+    /// After a start the phase may be outdated, so only a leader's log confirms the one that clients do not retry.
+    private func refusal(in phase: MirroredTopic.Phase) throws(Fault) -> Fault? {
+        guard let refusal = phase.refusal else { return nil }
+        let (leads, isSealing) = published.withLock { ($0.leadingTerm != nil, $0.isSealing) }
+        guard leads else { throw notLeader }
+        return Fault(isSealing ? .promoting : refusal, topic: topic)
+    }
+
+    var notLeader: Fault { Fault(.notLeader, "\(name) has a different leader, or currently none") }
 
     /// Refuses a batch whose producer has yet to repeat an earlier one.
     private func keepOrder(
@@ -384,7 +396,7 @@ public final class Partition: Sendable {
         if record.timestamp == .none { record.timestamp = disk.clock.now }
         let size = record.encodedSizeMax
         let limits = limits.withLock { $0 }
-        if let refusal = limits.mirrorPhase?.refusal { throw Fault(refusal, topic: topic) }
+        if let phase = limits.mirrorPhase, let fault = try refusal(in: phase) { throw fault }
         let batchSizeMax = limits.batchSizeMax
         guard size + BatchHeader.size <= batchSizeMax else {
             throw Fault(

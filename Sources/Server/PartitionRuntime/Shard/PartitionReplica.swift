@@ -295,9 +295,7 @@ final class PartitionReplica: ShardReplica {
     /// The error after which the replica takes no records.
     private var failure: FileError? { publisher.failure(of: replica) }
 
-    var notLeader: Fault {
-        Fault(.notLeader, "\(partition.name) has a different leader, or currently none")
-    }
+    var notLeader: Fault { partition.notLeader }
 
     /// The fault for batches that the log did not take.
     ///
@@ -346,7 +344,8 @@ final class PartitionReplica: ShardReplica {
                 log.snapshot, state: state, isSole: isSole, hasCopies: replica.hasCopies)
         }
         if let failure = next.failure { fail(failure) }
-        partition.setLeading(inTerm: next.term)
+        partition.setLeading(
+            inTerm: next.term, isSealing: log.mirrorMark?.phase ?? .copying != .copying)
     }
 
     /// Whether no other server can know more committed records.
