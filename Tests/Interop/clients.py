@@ -14,7 +14,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROTOS = ["log/v1/log.proto", "cordwood/v1/records.proto", "cordwood/v1/remote.proto",
           "cordwood/v1/log_service.proto", "cordwood/v1/topic_service.proto", "cordwood/v1/producer_service.proto",
           "cordwood/v1/cluster_service.proto", "cordwood/v1/access_service.proto",
-          "cordwood/v1/group_service.proto"]
+          "cordwood/v1/group_service.proto", "cordwood/v1/mirror.proto"]
 
 GENERATED = tempfile.TemporaryDirectory(prefix="cordwood-protos-")
 subprocess.run(

@@ -36,6 +36,8 @@ final class SourceLog {
     /// For each record that an unclean election has taken, the first serial after that election.
     private(set) var lost: [UInt32: UInt32] = [:]
     private(set) var isForked = false
+    /// The end at the last compaction, which has relied on the markers before it.
+    private var cleanedEnd: Int64 = 0
 
     init(at offset: Int64, epoch: Int32, leader: Int32) {
         (start, end, self.epoch, self.leader, epochStarts) = (
@@ -74,7 +76,7 @@ final class SourceLog {
     /// Begins an epoch; an unclean election first loses the last batches.
     func elect(_ broker: Int32, losing count: Int, nextSerial: UInt32) {
         for _ in 0..<count {
-            guard let last = stored.last, last.cleanTime == nil, last.offsets.lowerBound >= start
+            guard let last = stored.last, last.offsets.lowerBound >= max(start, cleanedEnd)
             else { break }
             stored.removeLast()
             for case let serial? in history.removeLast().entries.map(\.serial) {
@@ -98,6 +100,7 @@ final class SourceLog {
     /// Removes superseded and aborted records, and the tombstones and markers that have had their time.
     func compact(at now: Int64, retention: Int64, _ random: inout SplitMix64) {
         let limit = min(open.first?.offset ?? end, stored.last?.offsets.lowerBound ?? end)
+        cleanedEnd = end
         var latest: [UInt8: Int64] = [:]
         for entry in committed where entry.offset < limit { latest[entry.key] = entry.offset }
         stored = stored.compactMap { batch in

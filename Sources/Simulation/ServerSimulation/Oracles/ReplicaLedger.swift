@@ -45,7 +45,7 @@ final class ReplicaLedger {
         default: break
         }
         // A cluster does not know the terms of topics that were deleted before it was founded.
-        if before.clusterID != after.clusterID { floors = [:] }
+        if before.clusterID != after.clusterID { (floors, promised) = ([:], [:]) }
     }
 
     /// Forgets the terms of a topic, one of whose partitions has lost all its voters.

@@ -15,7 +15,8 @@ extension Driver {
             topic: topic, topicID: id, partition: 0, offset: Offset(offset), metadata: "")
         var request = OffsetCommit(groupID: "g", entries: [entry])
         request.importRound = round
-        return committed(send(.offsetCommit(request)))
+        let sent = send(.offsetCommit(request))
+        return committed(sent)
     }
 }
 

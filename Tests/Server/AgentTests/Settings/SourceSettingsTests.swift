@@ -66,7 +66,10 @@ struct SourceSettingsTests {
             ([".offset_interval": "99ms"], "offset_interval"),
         ])
     func refusals(values: [String: String], words: String) {
-        #expect(loader(values).check().map { $0.message.contains(words) } == [true])
+        #expect(
+            loader(values).check().map { "\($0.message) \($0.hint ?? "")".contains(words) } == [
+                true
+            ])
     }
 
     @Test("sources share a part of the memory limit, which the other budgets lose")

@@ -49,7 +49,7 @@ struct MirrorLogTests {
         mark.begin(epoch: 4, at: Offset(40))
         (mark.padEnd, mark.missed) = (Offset(50), Offset(41)..<Offset(50))
         let bytes = mark.payload(term: Term(5), index: LogIndex(11))
-        let golden = try GoldenFiles("Files/states").text("mirror", orRewrite: bytes)
+        let golden = try GoldenFiles("../Golden/Files/states").text("mirror", orRewrite: bytes)
         let mismatches = GoldenPayload(golden).mismatches(of: bytes) {
             MirrorMark(payload: $0)?.payload(term: Term(5), index: LogIndex(11))
         }
@@ -118,7 +118,7 @@ struct MirrorLogTests {
             #expect(log.producers.isEmpty && log.openTransactionCount == 0 && !log.isMirroring)
             try log.truncate(after: log.commitIndex)
         } else {
-            harness.disk.faults.capacity = harness.disk.usedSpace
+            harness.disk.faults.write = .always
             #expect(throws: LogError.self) { try log.append(replicated: [mark(.sealed)], now: now) }
         }
         log.checkInvariants()
