@@ -282,7 +282,12 @@ final class MirrorLedger {
             try entries(of: replica, .uncommitted), try entries(of: replica, .committed)
         )
         let copied = all.filter { $0.serial ?? 0 < Self.firstLocalSerial }
-        let fork = copied.compactMap { $0.serial.flatMap { log.lost[$0] } }.min()
+        // A source that has deleted the offsets at the end here cannot tell whether it had the earlier ones.
+        let checkedStart =
+            log.isForked ? replica.log.mirrorMark?.missed.upperBound.rawValue ?? 0 : 0
+        let fork = copied.filter { $0.offset >= checkedStart }.compactMap {
+            $0.serial.flatMap { log.lost[$0] }
+        }.min()
         try expect(
             copied.allSatisfy { $0.serial ?? 0 < fork ?? .max },
             "continues a history that the source has lost")
@@ -306,7 +311,8 @@ final class MirrorLedger {
         let (actual, expected) = (
             visible.filter { $0.serial ?? 0 < Self.firstLocalSerial }, log.committed
         )
-        if let stray = actual.first(where: { !expected.contains($0) }) {
+        if let stray = actual.first(where: { $0.offset >= checkedStart && !expected.contains($0) })
+        {
             try expect(false, "has \(stray), which the source has not committed")
         }
         guard !isCut else { return }
