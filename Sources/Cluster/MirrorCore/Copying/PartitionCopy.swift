@@ -16,7 +16,9 @@ internal import Replication
 ///    └────────────── any error, another leader of the source, a stop ─────────────────┘
 /// ```
 final class PartitionCopy {
-    /// The work from one position of the log on. A late response finds its run replaced.
+    /// The work from one position of the log on.
+    ///
+    /// A late response finds its run replaced.
     final class Run {
         /// The offset after the last batch that was fetched.
         var next: Offset

@@ -6,7 +6,9 @@ internal import ControlCore
 internal import GroupCore
 internal import Records
 
-/// Has a server connect to a source: text name. The response is the source's cluster id, a text.
+/// Has a server connect to a source: text name.
+///
+/// The response is the source's cluster id, a text.
 struct ProbeCall: PeerCall {
     struct Response: PeerPayload { var clusterID: String }
 
@@ -102,7 +104,9 @@ extension GroupOffsets {
     }
 }
 
-/// Passes offsets to a coordinator: u8 its log, u64 round, a list of groups. The response has their errors.
+/// Passes offsets to a coordinator: u8 its log, u64 round, a list of groups.
+///
+/// The response has their errors.
 struct ImportCall: PeerCall {
     typealias Response = RefreshCall.Response
 

@@ -66,7 +66,8 @@ struct CopiedSettings {
     ) {
         var results: [Result<CopiedSettings, Fault>] = []
         let starts = Array(stride(from: 0, to: topics.count, by: batchCount))
-        forEach(starts[...], then: { completion($0.map { results }) }) { start, done in
+        let finish: Completion<Void> = { completion($0.map { results }) }
+        forEach(starts[...], then: finish) { start, done in
             let names = topics[start...].prefix(batchCount)
             var request = DescribeConfigsRequest()
             request.resources = names.map { name in
