@@ -295,6 +295,13 @@ def test_a_setting_that_does_not_carry_over_is_listed(source, target):
     eventually(lambda: target.mirrored(topic)["refused_settings"] == [refused])
 
 
+def test_copied_settings_are_described_and_those_without_effect_are_listed(source, target):
+    topic = source.topic({"delete.retention.ms": 12345, "segment.jitter.ms": 5})
+    [planned] = target.add(topic)["topics"]
+    assert planned["refused_settings"] == ["segment.jitter.ms has no effect in Cordwood"]
+    assert target.setting(topic, "delete.retention.ms") == "12345"
+
+
 def test_a_dry_run_reports_and_changes_nothing(source, target):
     prefix = unused("shop")
     topic, taken = source.topic(partitions=2, name=f"{prefix}.a"), f"{prefix}.b"

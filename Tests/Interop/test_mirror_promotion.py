@@ -118,6 +118,21 @@ def test_a_consumer_ahead_of_the_mirror_waits(source, target, ending):
     assert [next(found) for _ in expected] == expected
 
 
+def test_a_group_of_the_command_keeps_its_position_beyond_the_end(source, target):
+    topic = mirror(source, target)
+    target.pause(topic)
+    source.write(topic, texts(5, "consumed"))
+    source.commit(topic, topic, 10)
+    target.run("mirror", "sync")
+    source.write(topic, ["next"])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        consumed = pool.submit(target.run, "group", "consume", topic, topic, "-n", "1")
+        eventually(lambda: consumed.done() or target.json("group", "describe", topic)["members"])
+        time.sleep(1)
+        target.run("mirror", "resume", "old")
+        assert consumed.result().split()[-1] == "next"
+
+
 def test_a_new_producer_may_have_a_mirrored_id_and_sequence(source, targets):
     names = {when: source.topic() for when in ("at once", "failover", "restart")}
     for topic in names.values():

@@ -13,7 +13,9 @@ extension Fault {
     /// A fault whose message begins with a broker.
     init(_ code: ErrorCode, at address: SourceAddress, _ predicate: String, hint: String? = nil) {
         let name = address.isValid ? address.description : address.description.excerpt
-        self.init(code, "the source's broker \(name) \(predicate)", hint: hint)
+        self.init(
+            code, "the source's broker \(name) \(predicate)",
+            hint: hint ?? "Check the source, and the settings mirror.sources.* of the servers.")
     }
 
     /// The fault for a connection that could not be made, in the same words for each attempt.

@@ -59,6 +59,11 @@ struct MirrorPromoteCommand: Verb {
         session.console.say(
             "Last known lag:\n\(MirrorText.table(of: known))"
                 + "Records that are not copied are lost, and open transactions are aborted.")
+        if !known.flatMap(\.partitions).allSatisfy(\.hasLagOffsets) {
+            session.console.say(
+                "The source's end is unknown in some partitions, so offsets of lost records may be given again. "
+                    + "--gap leaves out offsets.")
+        }
         guard !yes else { return }
         try await Confirmation.ask(
             "This cannot be undone.", name: "promote", repeated: "Repeat the command with --yes.",

@@ -47,9 +47,11 @@ enum MirrorText {
                 let copied = partitions.reduce(0) { $0 + max(0, Double($1.end) - Double($1.start)) }
                 let percent = lag > 0 ? min(99, Int(100 * copied / (copied + lag))) : 100
                 let time = partitions.filter(\.hasLeader).map(\.lagMs).max()
+                let stop = partitions.map(\.state).first(
+                    where: ["diverged", "stale", "overtaken"].contains)
                 let blank = partitions.isEmpty ? "-" : "unknown"
                 return [
-                    .text("topic", topic.name), .text("phase", topic.phase),
+                    .text("topic", topic.name), .text("phase", stop ?? topic.phase),
                     figure("progress", isKnown ? "\(percent)%" : blank),
                     figure("lag", isKnown ? "\(Int64(exactly: lag) ?? .max)" : blank),
                     figure("lag_time", time.map(RemoteText.span) ?? blank),
@@ -70,7 +72,7 @@ enum MirrorText {
     private static func notes(on topic: Cordwood_V1_MirrorTopic) -> [String] {
         let surplus =
             "warning: \(topic.name) has grown by \(HumanText.noun(Int(topic.sourceSurplus), "offset")) "
-            + "at the source since its promotion; a producer still writes there"
+            + "at the source since its promotion; a producer still writes there, or --force has left them out"
         let missed = topic.partitions.filter(\.hasMissed).map {
             "warning: \(topic.name)-\($0.partition) missed offsets \($0.missed.first) to "
                 + "\($0.missed.end - 1): the source deleted them before they were copied"

@@ -165,8 +165,24 @@ struct PartitionRouter: Sendable {
             guard let old = cursors[name]?.next else { continue }
             if old <= bounds.uncommittedEnd { wanted[name] = nil }
             if old >= bounds.logStartOffset { valid[name] = nil }
+            if old > bounds.uncommittedEnd, try await isAwaited(old, in: name, at: server) {
+                wanted[name] = nil
+            }
         }
         return wanted.isEmpty ? valid : valid.merging(try await find(wanted, at: server)) { $1 }
+    }
+
+    /// Whether a position beyond the end is valid, as in a mirror that is behind its source.
+    private func isAwaited(
+        _ offset: Offset, in name: GroupPartition, at server: ServerConnection
+    ) async throws(CordwoodError) -> Bool {
+        do throws(CordwoodError) {
+            _ = try await find([name: .offset(offset)], at: server)
+            return true
+        } catch {
+            guard error.code == .offsetOutOfRange else { throw error }
+            return false
+        }
     }
 
     /// The start position, moved into a log: one offset cannot suit all partitions of a subscription.

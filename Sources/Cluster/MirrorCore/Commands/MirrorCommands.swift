@@ -86,7 +86,7 @@ package final class MirrorCommands {
                             .invalidSetting,
                             "server \(server) cannot connect to the source: \(fault.message)",
                             hint:
-                                "Check mirror.sources.\(name.shortened).* in the settings of all servers."
+                                "All servers have to run, and to reach the source with mirror.sources.\(name.shortened).*."
                         )
                     })
             }

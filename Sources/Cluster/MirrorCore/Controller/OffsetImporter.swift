@@ -217,12 +217,14 @@ final class OffsetImporter {
         for entry in group.entries {
             switch entry.error {
             case nil: stored[Key(entry, of: group.group)] = entry
-            case .groupSubscribedToTopic: break
+            // The second is a share group here with the same name.
+            case .groupSubscribedToTopic, .groupIDNotFound: break
             case let error?:
                 round.note(
                     Fault(
                         .unreachable,
-                        "the coordinator here refuses the offsets of group \(TopicName.quoted(group.group)): \(error)"
+                        "the coordinator here refuses the offsets of group \(TopicName.quoted(group.group)): \(error)",
+                        hint: "Repeat mirror add with --groups that leave the group out."
                     ))
             }
         }

@@ -10,8 +10,7 @@ struct CopiedSettings {
     /// The beginnings of the settings that belong to a cluster: replication, durability and tiers.
     private static let local = [
         "replicas", "min.insync.replicas", "unclean.leader.election.", "durability", "flush.",
-        "remote.",
-        "local.retention.",
+        "remote.", "local.retention.", "leader.replication.", "follower.replication.",
     ]
     /// The most settings that are listed as refused.
     private static let refusedMax = 32
@@ -19,6 +18,8 @@ struct CopiedSettings {
     private static let batchCount = 100
     /// Kafka's code for the origin of a value that is its built-in default.
     private static let defaultSource: Int8 = 5
+    /// The code for a value that is set on the topic.
+    private static let topicSource: Int8 = 1
 
     /// Sorted by name.
     private(set) var values: [TopicOverride] = []
@@ -44,6 +45,10 @@ struct CopiedSettings {
                     throw Fault(
                         .invalidSetting,
                         "max.message.bytes exceeds this cluster's limit of \(messageBytesLimit)")
+                }
+                guard definition?.hasEffect != false || config.configSource != Self.topicSource
+                else {
+                    throw Fault(.invalidSetting, "\(config.name) has no effect in Cordwood")
                 }
                 // Only a configurable default can differ from the built-in one.
                 guard let definition, definition.hasEffect,

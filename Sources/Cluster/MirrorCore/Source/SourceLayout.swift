@@ -82,7 +82,9 @@ struct SourceLayout {
                 source: found?.error ?? .unknownTopicOrPartition, about: "topic \(topic.name)")
         }
         guard !hasRecreated(topic) else {
-            throw Fault(.dataLoss, "\(topic.name): \(Self.recreation)")
+            throw Fault(
+                .dataLoss, "\(topic.name): \(Self.recreation)",
+                hint: "Delete the topic here to copy it again, or promote it with --force.")
         }
         return found
     }

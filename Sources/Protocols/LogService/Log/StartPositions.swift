@@ -121,10 +121,7 @@ struct StartPositions: Sendable {
     func cursors(follow: Bool) async throws(Fault) -> [PartitionCursor] {
         var cursors: [PartitionCursor] = []
         for position in positions {
-            // A consumer that has moved from the source may be ahead of the mirror.
-            if case .offset(let offset) = position.query, position.partition.isMirror,
-                offset > position.partition.highWatermark
-            {
+            if let offset = Self.awaitedOffset(position.query, in: position.partition) {
                 cursors.append(
                     PartitionCursor(
                         message: position.message, partition: position.partition,
@@ -145,10 +142,12 @@ struct StartPositions: Sendable {
     func list() async throws(Fault) -> Cordwood_V1_ListOffsetsResponse {
         var response = Cordwood_V1_ListOffsetsResponse()
         for position in positions {
-            let found = try await position.partition.find(position.query, isolation: isolation)
+            let awaited = Self.awaitedOffset(position.query, in: position.partition)
+            let found = try await position.partition.find(
+                awaited == nil ? position.query : .latest, isolation: isolation)
             var result = Cordwood_V1_OffsetResult()
             result.partition = position.message
-            result.offset = found.offset.rawValue
+            result.offset = (awaited ?? found.offset).rawValue
             if let timestamp = found.timestamp { result.timestampMs = timestamp.rawValue }
             result.logStartOffset = found.logStartOffset.rawValue
             result.highWatermark = found.highWatermark.rawValue
@@ -156,6 +155,13 @@ struct StartPositions: Sendable {
             response.results.append(result)
         }
         return response
+    }
+
+    /// The offset of a query beyond a mirror's end: a consumer that has moved from the source may be ahead.
+    private static func awaitedOffset(_ query: OffsetQuery, in partition: Partition) -> Offset? {
+        guard case .offset(let offset) = query, partition.isMirror, offset > partition.highWatermark
+        else { return nil }
+        return offset
     }
 
     private static func query(

@@ -157,7 +157,8 @@ extension Catalog.Entry {
 extension TopicDescription {
     init(_ applied: AppliedTopic) {
         let (topic, settings) = (applied.topic, applied.settings.values)
-        let own = Dictionary(topic.overrides.map { ($0.name, $0.value) }) { $1 }
+        let stored = (topic.isMirror ? topic.mirror?.settings ?? [] : []) + topic.overrides
+        let own = Dictionary(stored.map { ($0.name, $0.value) }) { $1 }
         self.init(
             name: topic.name, topicID: topic.id, partitionCount: topic.partitionCount,
             isInternal: TopicName.isInternal(topic.name),
