@@ -11,7 +11,8 @@ extension Log {
 
     /// Whether the states of a snapshot fit the position after it.
     package static func areValid(states: [[UInt8]], at position: LogPosition) -> Bool {
-        states.count <= StateEntry.Tag.allCases.count
+        // Each tag is there at most once.
+        Set(states.map(\.first)).count == states.count
             && states.allSatisfy { payload in
                 StateEntry.isValid(payload, at: position.offset)
                     && ArchiveState(payload: payload).map { $0.tailEnd <= position } ?? true

@@ -29,8 +29,8 @@ struct ProgramTests {
             captured.console == """
                 error: unknown command 'cordwood prodcue'  [CW-6003]
                   why: The commands of cordwood are: dev, serve, produce, consume, topic, group, \
-                transaction, schema, cluster, remote, members, ready, clients, top, trace, acl, user, quota, login, \
-                logout, context, config, cert, bench, debug, errors, completion, version.
+                transaction, schema, cluster, remote, mirror, members, ready, clients, top, trace, acl, user, quota, \
+                login, logout, context, config, cert, bench, debug, errors, completion, version.
                   try: cordwood produce
 
                 """)
