@@ -282,9 +282,9 @@ final class MirrorLedger {
             try entries(of: replica, .uncommitted), try entries(of: replica, .committed)
         )
         let copied = all.filter { $0.serial ?? 0 < Self.firstLocalSerial }
-        // A source that has deleted the offsets at the end here cannot tell whether it had the earlier ones.
+        // A source forgets the epochs before its start, and with them that it has lost records there.
         let checkedStart =
-            log.isForked ? replica.log.mirrorMark?.missed.upperBound.rawValue ?? 0 : 0
+            log.isForked ? log.start : 0
         let fork = copied.filter { $0.offset >= checkedStart }.compactMap {
             $0.serial.flatMap { log.lost[$0] }
         }.min()
