@@ -293,16 +293,7 @@ final class MirrorLedger {
             "continues a history that the source has lost")
         let isIntact = !mayHaveLost && !world.records.mayHaveLostRecords(replica.group)
         let trimmed = world.records.trims[replica.group]?.rawValue ?? 0
-        for entry in acknowledged[replica.group] ?? [] where isIntact && entry.offset >= trimmed {
-            try expect(visible.contains(entry), "has lost the new record at offset \(entry.offset)")
-            let passed = offsets.first {
-                $0.place.topic == replica.group.topic.number
-                    && $0.place.partition == replica.group.partition
-                    && $0.committed.importRound > 0 && $0.committed.offset.rawValue > entry.offset
-            }
-            try expect(
-                passed == nil, "has a new record at \(entry.offset), below an imported offset")
-        }
+        if isIntact { try checkNewRecords(of: replica, among: visible, from: trimmed) }
         let stop = mirror.stop(of: Int(replica.group.partition))
         let isCut =
             stop?.holds == true || mirror.promotion?.isForced == true
@@ -336,6 +327,29 @@ final class MirrorLedger {
             hasMissed ? log.start : min(log.start, copied.first?.offset ?? .max))
         if let missing = expected.first(where: { $0.offset >= first && !actual.contains($0) }) {
             try expect(false, "lacks \(missing)")
+        }
+    }
+
+    /// Checks the records that producers here have written after a promotion.
+    private func checkNewRecords(of replica: Replica, among visible: [Entry], from trimmed: Int64)
+        throws(Convergence.Difference)
+    {
+        // After a jump of a clock, the retention of a promoted topic may have deleted them.
+        let start = max(trimmed, world.hasClockJumped ? replica.log.logStartOffset.rawValue : 0)
+        for entry in acknowledged[replica.group] ?? [] where entry.offset >= start {
+            guard visible.contains(entry) else {
+                throw Convergence.Difference(
+                    text: "\(replica.name) has lost the new record at offset \(entry.offset)")
+            }
+            let isPassed = offsets.contains {
+                $0.place.topic == replica.group.topic.number
+                    && $0.place.partition == replica.group.partition
+                    && $0.committed.importRound > 0 && $0.committed.offset.rawValue > entry.offset
+            }
+            guard isPassed else { continue }
+            throw Convergence.Difference(
+                text:
+                    "\(replica.name) has a new record at \(entry.offset), below an imported offset")
         }
     }
 

@@ -52,6 +52,10 @@ struct RestoreCheck {
             for replica in heir.running.compactMap({ $0.shards.replica(of: row.log.group) }) {
                 let records = read(replica)
                 serials[replica.group] = Set(records.values.map(\.origin.serial))
+                // The points of the first heir need not have a log that is no longer uploaded.
+                guard row.time != .none || restored.remote.ancestors.last == point.cluster else {
+                    continue
+                }
                 check(replica, records, against: row)
             }
         }
