@@ -70,7 +70,7 @@ struct ArchiveGoldenTests {
             return try? RestorePoint(name, of: cluster, in: bucket)
         }
         #expect(read(point.encoded) == point)
-        #expect(try RestorePoint.header(name, of: cluster, in: bucket).point.oldestTime == 800)
+        #expect(try RestorePoint.header(name, of: cluster, in: bucket).oldestTime == 800)
         try check("point", point.encoded) { read($0)?.encoded }
         for var bytes in flips(of: point.encoded) {
             #expect(read(bytes) == nil)

@@ -14,16 +14,9 @@ package import Records
 /// 24  16  number, random                                         …  the state; 4, CRC32C of all before
 /// ```
 package struct RestorePoint: Sendable, Equatable {
-    /// The first bytes of a point.
-    package struct Header: Sendable, Equatable {
-        static let size = 60
-
-        package var cluster: StoreID
-        package var point: RemoteState.Point
-    }
-
     /// The limit of a point in bytes.
     static let sizeMax = 128 << 20
+    private static let headerSize = 60
     private static let magicValue: UInt32 = 0x4357_5250
     private static let versionValue: UInt32 = 1
 
@@ -84,11 +77,11 @@ package struct RestorePoint: Sendable, Equatable {
     {
         let key = ObjectKeys(of: cluster).point(name)
         let bytes = try Self.unsealed(bucket.get(key, range: 0..<Self.sizeMax), of: key)
-        let header = try Self.header(in: Array(bytes.prefix(Header.size)), name, of: cluster)
-        self.init(of: cluster, name: name, time: Timestamp(rawValue: header.point.time))
+        let header = try Self.header(in: Array(bytes.prefix(Self.headerSize)), name, of: cluster)
+        self.init(of: cluster, name: name, time: Timestamp(rawValue: header.time))
         var reader = ByteReader(bytes)
         do throws(ByteReader.Malformed) {
-            _ = try reader.fixed(Header.size)
+            _ = try reader.fixed(Self.headerSize)
             offsets = try reader.list(of: PointRow.init)
             transactions = try reader.list(of: PointRow.init)
             partitions = try reader.list(of: PointRow.init)
@@ -103,14 +96,14 @@ package struct RestorePoint: Sendable, Equatable {
 
     /// Reads the header of a point; blocks.
     package static func header(_ name: PointName, of cluster: StoreID, in bucket: any Bucket)
-        throws(BucketError) -> Header
+        throws(BucketError) -> RemoteState.Point
     {
-        let bytes = try bucket.get(ObjectKeys(of: cluster).point(name), range: 0..<Header.size)
+        let bytes = try bucket.get(ObjectKeys(of: cluster).point(name), range: 0..<headerSize)
         return try header(in: bytes, name, of: cluster)
     }
 
     private static func header(in bytes: [UInt8], _ name: PointName, of cluster: StoreID)
-        throws(BucketError) -> Header
+        throws(BucketError) -> RemoteState.Point
     {
         let key = ObjectKeys(of: cluster).point(name)
         var reader = ByteReader(try unsealed(bytes, of: key))
@@ -118,10 +111,8 @@ package struct RestorePoint: Sendable, Equatable {
             guard try reader.integer() == magicValue, try reader.integer() == versionValue,
                 try reader.storeID() == cluster, try PointName(&reader) == name
             else { throw ByteReader.Malformed() }
-            return Header(
-                cluster: cluster,
-                point: .init(
-                    name: name, time: try reader.integer(), oldestTime: try reader.integer()))
+            return RemoteState.Point(
+                name: name, time: try reader.integer(), oldestTime: try reader.integer())
         } catch {
             throw .damaged(key, "it has another name, or a format that is unknown to this release")
         }

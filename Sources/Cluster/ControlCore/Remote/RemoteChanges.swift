@@ -41,7 +41,7 @@ package final class RemoteChanges {
                     for name in names.suffix(max(0, limit)).reversed() {
                         do throws(BucketError) {
                             listing.points.append(
-                                try RestorePoint.header(name, of: cluster, in: bucket).point)
+                                try RestorePoint.header(name, of: cluster, in: bucket))
                         } catch  where error.isLoss {
                             // It has just expired, or cannot be restored.
                         }
