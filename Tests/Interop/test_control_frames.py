@@ -104,6 +104,38 @@ def test_a_call_that_crosses_goaway_leaves_the_others_alone(make_server, goaways
     assert [value for _, value in stored] == [b"before", b"after"]
 
 
+@pytest.mark.parametrize("last_call", ["finished", "cancelled"])
+def test_frames_after_goaway_and_the_last_call_are_no_error(make_server, last_call):
+    server = make_server({"limits.connection.age": "1s"})
+    connection = http2.Connection(server.address)
+    last = connection.call("ProduceStream")
+    connection.expect(GOAWAY)
+    ping = connection.expect(PING)
+    frames = [frame(http2.WINDOW_UPDATE, 0, stream, struct.pack(">I", 1)) for stream in (0, last)]
+    frames += [frame(http2.SETTINGS), frame(http2.PRIORITY, 0, last, bytes(5))]
+    if last_call == "finished":
+        connection.send(frame(DATA, END_STREAM, last))
+        connection.expect(HEADERS, last, END_STREAM)
+    else:
+        frames.insert(0, frame(RST_STREAM, 0, last, CANCEL))
+    connection.send(*frames, frame(PING, ACK, 0, ping))
+    # Only this GOAWAY tells a client that it may safely repeat its later calls.
+    assert connection.expect(GOAWAY) == struct.pack(">II", last, 0)
+    connection.close()
+
+
+def test_a_call_gets_window_updates_after_goaway(make_server):
+    server = make_server({"limits.connection.age": "1s"})
+    connection = http2.Connection(server.address)
+    # Streams begin with an empty window.
+    connection.send(frame(http2.SETTINGS, 0, 0, struct.pack(">HI", 4, 0)))
+    stream = connection.call("Produce", request(b"waiting"), ends=True)
+    connection.expect(GOAWAY)
+    connection.send(frame(http2.WINDOW_UPDATE, 0, stream, struct.pack(">I", 1000)))
+    connection.expect(DATA, stream)
+    connection.close()
+
+
 def test_hundreds_of_calls_may_cross_goaway(make_server):
     server = make_server({"limits.connection.age": "1s"})
     connection = http2.Connection(server.address)

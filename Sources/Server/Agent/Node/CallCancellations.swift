@@ -15,6 +15,9 @@ final class CallCancellations {
     private var cancelled: HTTP2StreamID?
     private var recent = (count: 0, since: NIODeadline.uptimeNanoseconds(0))
 
+    /// Whether a call is open; a closed one stays in ``calls`` until the event loop's next turn.
+    var hasOpenCall: Bool { calls.values.contains { $0.isActive } }
+
     func add(_ call: any Channel, id: HTTP2StreamID) {
         calls[id] = call
         call.closeFuture.assumeIsolated().whenComplete { _ in self.calls[id] = nil }

@@ -6,7 +6,7 @@ internal import NIOHTTP2
 enum ControlFrame: Equatable {
     case ping
     case reset(HTTP2StreamID)
-    /// DATA or WINDOW_UPDATE of a call that began after GOAWAY.
+    /// A frame after GOAWAY that concerns no open call.
     case late(FrameHeader)
 
     static let pingSize = FrameHeader.size + 8

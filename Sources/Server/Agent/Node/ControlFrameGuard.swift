@@ -10,11 +10,12 @@ internal import NIOHTTP2
 /// setting for this, and honest clients reach these limits within seconds: grpc-go sends a ping
 /// after almost every response to measure the connection, and one stalled disk lets hundreds of
 /// calls time out. It also closes a connection at the first message of a call that crossed the
-/// server's GOAWAY, which RFC 9113 6.8 says to ignore.
+/// server's GOAWAY, which RFC 9113 6.8 says to ignore, and at a WINDOW_UPDATE or SETTINGS that
+/// follows the last call, whose response may still be unsent.
 ///
 ///     PING after a response ──▶ answered here
 ///     RST_STREAM ─────────────▶ closes the call's channel
-///     frames of a late call ──▶ discarded
+///     such late frames ───────▶ discarded
 ///     all other frames ───────▶ the HTTP/2 handler
 ///
 /// Other pings go to the transport, which checks them against `limits.keepalive.client_min`.
@@ -100,8 +101,7 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             }
             if count > 0, let passed = take(count) {
                 context.fireChannelRead(wrapInboundOut(passed))
-                // The HTTP/2 handler may have accepted the call just now.
-                if case .late = frame { continue }
+                if lateCalls.hasSentGoAway { continue }
             }
             switch frame {
             case .ping: answerPing(context)
@@ -121,7 +121,10 @@ final class ControlFrameGuard: ChannelDuplexHandler {
             position += count
             passing -= count
             guard passing == 0, let header = FrameHeader(input, at: position) else { break }
-            let frame = lateCalls.discards(header) ? .late(header) : ControlFrame(header)
+            // After GOAWAY frames pass one at a time, since each may end the last call.
+            if lateCalls.hasSentGoAway, position > input.readerIndex { break }
+            let isLate = lateCalls.discards(header, hasOpenCall: cancellations.hasOpenCall)
+            let frame = isLate ? .late(header) : ControlFrame(header)
             if let frame, frame != .ping || hasAnswered {
                 guard input.writerIndex - position >= header.frameSize else { break }
                 return (position - input.readerIndex, frame)

@@ -17,6 +17,8 @@ struct FrameHeader: Equatable {
     var carriesAnswer: Bool { type <= 1 }
     var isData: Bool { type == 0 }
     var isHeaders: Bool { type == 1 }
+    var isPriority: Bool { type == 2 }
+    var isSettings: Bool { type == 4 }
     var isWindowUpdate: Bool { type == 8 }
 
     /// Reads the header at a position; `nil` if it is incomplete.

@@ -20,10 +20,12 @@ struct LateCalls {
 
     mutating func noteAccepted(_ id: HTTP2StreamID) { lastCall = max(lastCall, id) }
 
-    /// Whether a frame belongs to a refused call; its headers pass, since they change HPACK's state.
-    func discards(_ header: FrameHeader) -> Bool {
-        hasSentGoAway && Int(header.stream) > Int(lastCall)
-            && (header.isData || header.isWindowUpdate)
+    /// Whether a frame belongs to a refused call, or comes after the end of the last call.
+    ///
+    /// Headers pass, since they change HPACK's state.
+    func discards(_ header: FrameHeader, hasOpenCall: @autoclosure () -> Bool) -> Bool {
+        hasSentGoAway && (Int(header.stream) > Int(lastCall) || !hasOpenCall())
+            && (header.isData || header.isWindowUpdate || header.isSettings || header.isPriority)
             && header.length <= ControlFrameGuard.payloadSizeMax
     }
 
