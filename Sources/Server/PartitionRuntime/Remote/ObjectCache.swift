@@ -152,7 +152,8 @@ final class ObjectCache: ObjectSource {
         guard !isBusy() else { return 0 }
         let now = clock.monotonic()
         let streamCount = state.withLock { state in
-            if state.streams.updateValue(now, forKey: key) == nil {
+            state.streams[key] = now
+            if state.streams.values.contains(where: { now - $0 >= Self.streamTime }) {
                 state.streams = state.streams.filter { now - $0.value < Self.streamTime }
             }
             return state.streams.count

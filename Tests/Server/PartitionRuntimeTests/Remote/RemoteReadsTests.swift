@@ -138,4 +138,15 @@ final class RemoteReadsTests: Sendable {
         }
         #expect(doneCount == 1000 && getCount == 3000)
     }
+
+    @Test("a reader gets its whole read-ahead back when the other readers have ended")
+    func readAheadReturns() {
+        let now = Atomic<Int64>(0)
+        let clock = BrokerClock(wall: { .none }, monotonic: { now.load(ordering: .relaxed) })
+        let cache = ObjectCache(bucket, capacity: 16 << 20, loaders: pool, clock: clock) { false }
+        #expect(["a", "b", "c", "d", "a"].map(cache.aheadCount) == [8, 4, 2, 2, 2])
+        now.store(2000, ordering: .relaxed)
+        #expect(cache.aheadCount(in: "a") == 8)
+        pool.close()
+    }
 }
