@@ -167,6 +167,7 @@ let package = Package(
                 "CX509", "Faults", "Sockets", nioCore, nioTLS, tls, certificates, asn1, crypto,
                 logging,
             ]),
+        module("Base/WebClient", ["Encryption", httpClient, nioCore, tls]),
 
         // Files, and the log in them.
         .target(name: "CSystemCalls", path: "Sources/Storage/CSystemCalls"),
@@ -176,7 +177,7 @@ let package = Package(
         module(
             "Storage/ObjectStore",
             [
-                "Buckets", "Encryption", "Bytes", httpClient, nioCore,
+                "Buckets", "WebClient", "Encryption", "Bytes", httpClient, nioCore,
                 nioPosix, nioHTTP1, tls, crypto, logging,
             ]),
         module("Storage/SimulatedDisk", ["Buckets", "Disk", "Bytes"]),
@@ -291,12 +292,15 @@ let package = Package(
         module("Server/Members", ["ClusterCore", "Faults"]),
         module(
             "Server/Callers",
-            ["PartitionRuntime", "Tokens", "ClusterCore", "AccessCore", "Records", "Faults", deque]),
+            [
+                "PartitionRuntime", "Tokens", "ClusterCore", "AccessCore", "Records", "Faults",
+                "Bytes", deque,
+            ]),
         module(
             "Server/Issuers",
             [
                 "Callers", "Tokens", "Meters", "ClusterCore", "AccessCore", "Faults", "Bytes", jwt,
-                httpClient, nioCore, nioPosix, nioHTTP1, tls, logging,
+                "WebClient", httpClient, nioCore, nioPosix, nioHTTP1, tls, logging,
             ]),
         module(
             "Server/BrokerRuntime",
@@ -326,7 +330,7 @@ let package = Package(
                 "Admin", "LogService", "KafkaService", "Sasl", "BrokerRuntime", "Telemetry",
                 "TransactionCore", "Traces", "Meters", "GroupCore", "ClusterCore", "AccessCore",
                 "Issuers", "Tokens", "Peers", "HostCore", "ObjectStore", "Buckets",
-                "KafkaClient", "MirrorCore",
+                "KafkaClient", "MirrorCore", "WebClient",
                 "Replication", "Membership", "SerfCore", "SwimCore", "SerfWire", "PosixDisk",
                 "CSystemCalls", "Disk", "Encryption", "Sockets", "Records", "Faults", "Bytes",
                 grpcCore, grpcInProcess, grpcTransport, httpClient, nioCore, nioPosix,
@@ -392,7 +396,7 @@ let package = Package(
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
-                "Issuers", "Tokens", logging,
+                "Issuers", "Tokens", "WebClient", logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 

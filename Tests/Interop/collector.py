@@ -17,7 +17,7 @@ class Collector(service_grpc.TraceServiceServicer):
     """Keeps the spans, and what was wrong with them. `delay` and `status` make it a bad one.
 
     With `tls`, the files of a certificate and its key, both ports require TLS.
-    gRPC listens at `host`."""
+    Endpoints name `host`; HTTP listens on 127.0.0.1."""
 
     def __init__(self, delay=0, status=200, tls=None, host="127.0.0.1"):
         self.delay, self.status = delay, status
@@ -50,7 +50,7 @@ class Collector(service_grpc.TraceServiceServicer):
     def endpoint(self, protocol):
         if protocol == "grpc":
             return f"{self.scheme}://{self.host}:{self.grpc_port}"
-        return f"{self.scheme}://127.0.0.1:{self.http_port}"
+        return f"{self.scheme}://{self.host}:{self.http_port}"
 
     def named(self, name):
         return [span for span in self.spans if span.name == name]

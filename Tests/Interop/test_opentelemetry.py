@@ -109,6 +109,9 @@ def issue(authority, folder, names):
     ("grpc", "localhost", "DNS:localhost", True, True),
     ("grpc", "127.0.0.1", "IP:127.0.0.2,DNS:localhost", True, False),
     ("grpc", "127.0.0.1", "IP:127.0.0.1", False, False),
+    ("grpc", "localhost", "IP:127.0.0.1,IP:::1", True, False),
+    ("http/protobuf", "localhost", "DNS:localhost", True, True),
+    ("http/protobuf", "localhost", "IP:127.0.0.1,IP:::1", True, False),
     ("http/protobuf", "127.0.0.1", "IP:127.0.0.1", True, True),
     ("http/protobuf", "127.0.0.1", "IP:127.0.0.2,DNS:localhost", True, False),
 ])

@@ -39,10 +39,9 @@ public struct TLSClient: Sendable {
                 try connection.pipeline.syncOperations.addHandlers(
                     [tls, TLSReport(certificateEnd: contexts.certificateEnd, report)],
                     position: .first)
-                // Clients of gRPC have always taken a certificate for the server's IP address.
-                guard name == .kafka, let host else { return }
-                try connection.pipeline.syncOperations.addHandler(
-                    HostNameCheck(of: host), position: .after(tls))
+                // Released gRPC clients take their own CA's certificate for the server's IP address.
+                guard name == .kafka || contexts.trustsSystem, let host else { return }
+                try HostNameCheck.add(to: connection, of: host)
             }
         }
     }

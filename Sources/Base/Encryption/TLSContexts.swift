@@ -64,6 +64,9 @@ public final class TLSContexts: Sendable {
         scheduleCheck()
     }
 
+    /// Whether the system's CAs are trusted, which certify anyone's IP address.
+    var trustsSystem: Bool { files.authorities.isEmpty }
+
     /// The newest context for a protocol.
     func context(for name: TLSProtocol, asking clients: ClientCertificates? = nil) -> NIOSSLContext
     {

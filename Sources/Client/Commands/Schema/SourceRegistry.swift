@@ -7,6 +7,7 @@ internal import Foundation
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
+internal import WebClient
 
 /// Reads from another schema registry over HTTP.
 struct SourceRegistry: Sendable {
@@ -19,13 +20,13 @@ struct SourceRegistry: Sendable {
     private let base: String
     private let credentials: String?
 
-    /// Runs a body with a client, which follows no redirects: they could take the password elsewhere.
+    /// Runs a body with a client.
     static func with(
         _ url: String, authority: String?, _ session: Session,
         _ body: (SourceRegistry) async throws -> Void
     ) async throws {
         guard var parts = URLComponents(string: url.contains("://") ? url : "http://\(url)"),
-            ["http", "https"].contains(parts.scheme), parts.host?.isEmpty == false
+            ["http", "https"].contains(parts.scheme), let host = parts.encodedHost, !host.isEmpty
         else {
             throw Fault(
                 .invalidUsage, "the source is not an HTTP URL", hint: "http://registry:8081")
@@ -36,12 +37,8 @@ struct SourceRegistry: Sendable {
         (parts.user, parts.password, parts.query, parts.fragment) = (nil, nil, nil, nil)
         var base = parts.string ?? ""
         while base.hasSuffix("/") { base.removeLast() }
-        var tls = TLSConfiguration.makeClientConfiguration()
-        tls.minimumTLSVersion = .tlsv12
-        if let authority { tls.trustRoots = .file(authority) }
-        var configuration = HTTPClient.Configuration(
-            tlsConfiguration: tls, redirectConfiguration: .disallow)
-        configuration.connectionPool.retryConnectionEstablishment = false
+        let configuration = HTTPClient.Configuration(
+            host: host, trusting: authority.map { .file($0) })
         let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         var failure: (any Error)?
         do {

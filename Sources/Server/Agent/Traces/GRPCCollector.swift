@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Encryption
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
 internal import NIOCore
@@ -26,9 +27,18 @@ struct GRPCCollector: ConnectedCollector {
                 guard !settings.authorities.isEmpty else { return }
                 tls.trustRoots = .certificates([.file(path: settings.authorities, format: .pem)])
             } : .plaintext
+        var config = HTTP2ClientTransport.Posix.Config.defaults
+        if endpoint.isSecure {
+            config.channelDebuggingCallbacks.onCreateTCPConnection = {
+                [host = endpoint.host] channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try HostNameCheck.add(to: channel, of: host)
+                }
+            }
+        }
         client = GRPCClient(
             transport: try HTTP2ClientTransport.Posix(
-                target: Self.target(endpoint), transportSecurity: security)
+                target: Self.target(endpoint), transportSecurity: security, config: config)
         )
         var metadata = Metadata()
         for header in headers.values {

@@ -5,6 +5,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
 internal import Traces
+internal import WebClient
 
 /// A collector that takes spans over OTLP with HTTP.
 struct HTTPCollector: ConnectedCollector {
@@ -21,13 +22,10 @@ struct HTTPCollector: ConnectedCollector {
         _ settings: TelemetrySettings, at endpoint: TelemetrySettings.Endpoint,
         _ headers: CollectorHeaders
     ) {
-        var tls = TLSConfiguration.makeClientConfiguration()
-        tls.minimumTLSVersion = .tlsv12
-        if !settings.authorities.isEmpty { tls.trustRoots = .file(settings.authorities) }
         var configuration = HTTPClient.Configuration(
-            tlsConfiguration: tls, redirectConfiguration: .disallow)
-        // Spans of the export would be exported, too.
-        configuration.tracing.tracer = nil
+            host: endpoint.host,
+            trusting: settings.authorities.isEmpty ? nil : .file(settings.authorities))
+        configuration.connectionPool.retryConnectionEstablishment = true
         client = HTTPClient(configuration: configuration)
         var endpoint = endpoint
         if endpoint.path.isEmpty { endpoint.path = "/v1/traces" }

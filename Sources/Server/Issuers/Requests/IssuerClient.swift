@@ -6,6 +6,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
 internal import Tokens
+internal import WebClient
 
 /// Makes requests to an issuer: over HTTPS or loopback, without redirects, limited in size and time.
 ///
@@ -86,7 +87,9 @@ struct IssuerClient: Sendable {
             if let response { return response }
         } catch is NIOTooManyBytesError {
             throw IssuerError(reason: "\(request.url) sent more than \(Self.responseMax) bytes")
-        } catch  where error is NIOSSLExtraError || "\(error)".contains("CERTIFICATE_VERIFY_FAILED")
+        } catch
+            where error is NIOSSLExtraError || error as? NIOSSLError == .unableToValidateCertificate
+            || "\(error)".contains("CERTIFICATE_VERIFY_FAILED")
         {
             throw IssuerError(
                 reason: "the certificate of \(request.url) is not from a trusted CA, has expired, "
@@ -105,15 +108,10 @@ struct IssuerClient: Sendable {
     }
 
     private func execute(_ request: HTTPClientRequest) async throws -> (UInt, JSON?) {
-        var tls = TLSConfiguration.makeClientConfiguration()
-        tls.minimumTLSVersion = .tlsv12
-        if !authorities.isEmpty { tls.trustRoots = .file(authorities) }
         var configuration = HTTPClient.Configuration(
-            tlsConfiguration: tls, redirectConfiguration: .disallow)
-        configuration.httpVersion = .http1Only
+            host: try HTTPClient.Request(url: request.url).host,
+            trusting: authorities.isEmpty ? nil : .file(authorities))
         configuration.timeout.connect = .seconds(Int64(Self.timeoutSeconds))
-        configuration.connectionPool.retryConnectionEstablishment = false
-        configuration.tracing.tracer = nil
         let client = HTTPClient(configuration: configuration)
         // Not awaited: it waits for a pending connect, which would delay the server's stop.
         defer { client.shutdown { _ in } }

@@ -9,6 +9,7 @@ internal import NIOHTTP1
 internal import NIOPosix
 internal import NIOSSL
 internal import Synchronization
+internal import WebClient
 
 /// Makes HTTP requests for threads that block, without redirects; closing it ends all waits.
 final class Transport: Sendable {
@@ -35,38 +36,24 @@ final class Transport: Sendable {
     /// With a second loop, AsyncHTTPClient 1.37 can release a closed connection, and then crashes.
     private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
 
-    private let client: HTTPClient
+    private let roots: NIOSSLTrustRoots?
+    /// By host, which only the settings and the environment name; `nil` once closed.
+    private let clients = Mutex<[String: HTTPClient]?>([:])
     /// The semaphores on which threads wait; `nil` once closed.
     private let waiting = Mutex<[DispatchSemaphore]?>([])
 
     /// - Parameter ca: The file with the CA certificates; empty for those of the system.
     init(ca: String) throws(BucketError) {
-        var tls = TLSConfiguration.base()
-        if !ca.isEmpty {
-            // The library's error names neither the file nor the cause.
-            guard let roots = try? NIOSSLCertificate.fromPEMFile(ca), !roots.isEmpty else {
-                throw BucketError(
-                    .unavailable, "remote.ca: cannot read PEM certificates from \(ca)")
-            }
-            tls.trustRoots = .certificates(roots)
+        guard !ca.isEmpty else {
+            roots = nil
+            return
         }
-        var configuration = HTTPClient.Configuration(
-            tlsConfiguration: tls, redirectConfiguration: .disallow)
-        configuration.httpVersion = .http1Only
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
-            Self.connectionsMax
-        // Stores close idle connections after 20 s or more.
-        configuration.connectionPool.idleTimeout = .seconds(15)
-        configuration.connectionPool.retryConnectionEstablishment = false
-        configuration.tracing.tracer = nil
-        // The library reads 64 KiB at a time, and each read passes through all its layers.
-        configuration.http1_1ConnectionDebugInitializer = { channel in
-            channel.setOption(
-                .recvAllocator,
-                value: AdaptiveRecvByteBufferAllocator(
-                    minimum: 4 << 10, initial: 64 << 10, maximum: 512 << 10))
+        // The library's error names neither the file nor the cause.
+        guard let certificates = try? NIOSSLCertificate.fromPEMFile(ca), !certificates.isEmpty
+        else {
+            throw BucketError(.unavailable, "remote.ca: cannot read PEM certificates from \(ca)")
         }
-        client = HTTPClient(eventLoopGroup: Self.loop, configuration: configuration)
+        roots = .certificates(certificates)
     }
 
     deinit { close() }
@@ -76,8 +63,9 @@ final class Transport: Sendable {
     func close() {
         guard let semaphores = waiting.withLock({ $0.take() }) else { return }
         for semaphore in semaphores { semaphore.signal() }
+        guard let open = clients.withLock({ $0.take() }) else { return }
         // Not awaited: it waits for pending connects.
-        client.shutdown { _ in }
+        for client in open.values { client.shutdown { _ in } }
     }
 
     /// Waits until the time has passed or the semaphore is signalled.
@@ -108,6 +96,7 @@ final class Transport: Sendable {
                 url: request.url, method: request.method,
                 headers: HTTPHeaders(request.headers.map { ($0, $1) }), body: body)
         else { throw Failure(.unavailable, "the URL of \(request.peer) is invalid") }
+        guard let client = client(for: head.host) else { throw .stopped }
         let task = client.execute(request: head, delegate: exchange)
         defer { task.cancel() }
         task.futureResult.whenComplete { result in
@@ -124,6 +113,30 @@ final class Transport: Sendable {
             return response
         }
         throw Self.failure(error, request)
+    }
+
+    private func client(for host: String) -> HTTPClient? {
+        clients.withLock { clients in
+            if clients?[host] == nil { clients?[host] = makeClient(for: host) }
+            return clients?[host]
+        }
+    }
+
+    private func makeClient(for host: String) -> HTTPClient {
+        var configuration = HTTPClient.Configuration(
+            host: host, trusting: roots, legacyCiphers: false
+        ) { channel in
+            // The library reads 64 KiB at a time, and each read passes through all its layers.
+            channel.setOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(
+                    minimum: 4 << 10, initial: 64 << 10, maximum: 512 << 10))
+        }
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
+            Self.connectionsMax
+        // Stores close idle connections after 20 s or more.
+        configuration.connectionPool.idleTimeout = .seconds(15)
+        return HTTPClient(eventLoopGroup: Self.loop, configuration: configuration)
     }
 
     /// Sends the content; returns `false` if the exchange ended before all was sent.
