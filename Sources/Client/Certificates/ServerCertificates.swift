@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Encryption
 public import Faults
 internal import Glibc
@@ -49,7 +50,10 @@ public struct ServerCertificates: Sendable {
                 }
                 .connect(host: host, port: port).get()
             let timer = eventLoop.scheduleTask(in: limit) {
-                shown.fail(Fault(.deadlineExceeded, "the connection to \(host):\(port) timed out"))
+                shown.fail(
+                    Fault(
+                        .deadlineExceeded,
+                        "the connection to \(HostPort.text(host, port)) timed out"))
             }
             defer {
                 timer.cancel()
@@ -64,7 +68,8 @@ public struct ServerCertificates: Sendable {
             throw fault
         } catch {
             shown.fail(error)
-            throw Fault(.unreachable, "\(host):\(port) cannot be reached: \(reason(error))")
+            throw Fault(
+                .unreachable, "\(HostPort.text(host, port)) cannot be reached: \(reason(error))")
         }
     }
 

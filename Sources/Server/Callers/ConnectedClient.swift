@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AccessCore
+internal import Bytes
 internal import ClusterCore
 internal import Records
 internal import Synchronization
@@ -24,7 +25,7 @@ public final class ConnectedClient: Sendable {
 
     init(_ language: ClientReport.Language, of caller: Caller, port: Int, at start: Timestamp) {
         self.language = language
-        address = caller.host.contains(":") ? "[\(caller.host)]:\(port)" : "\(caller.host):\(port)"
+        address = HostPort.text(caller.host, port)
         self.start = start
         facts = Mutex(Facts(caller: caller))
     }

@@ -23,4 +23,9 @@ package struct HostPort {
         self.host = String(host)
         self.port = port
     }
+
+    /// Joins a host and a port, with an IPv6 address in brackets.
+    package static func text(_ host: String, _ port: some BinaryInteger) -> String {
+        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
 
@@ -62,7 +63,7 @@ struct ServerAddress: Equatable, CustomStringConvertible {
 
     var description: String {
         if let socket { return Self.socketScheme + socket }
-        return isV6 ? "[\(host)]:\(port)" : "\(host):\(port)"
+        return HostPort.text(host, port)
     }
 
     /// The target for the gRPC transport.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 package import KafkaProtocol
 
 /// A broker of a source.
@@ -9,7 +10,7 @@ package struct SourceAddress: Sendable, Hashable, Comparable, CustomStringConver
 
     package init(host: String, port: Int) { (self.host, self.port) = (host, port) }
 
-    package var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    package var description: String { HostPort.text(host, port) }
 
     package static func < (left: Self, right: Self) -> Bool {
         (left.host, left.port) < (right.host, right.port)

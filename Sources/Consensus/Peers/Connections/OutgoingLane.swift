@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Encryption
 internal import Faults
 internal import Logging
@@ -131,7 +132,9 @@ final class OutgoingLane: Sendable {
     }
 
     /// The other server in log lines.
-    private var place: String { "server \(address.server) at \(address.host):\(address.port)" }
+    private var place: String {
+        "server \(address.server) at \(HostPort.text(address.host, address.port))"
+    }
 
     private func begin(on channel: any Channel) {
         guard !state.value.isClosed else { return channel.close(promise: nil) }

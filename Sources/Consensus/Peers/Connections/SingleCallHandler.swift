@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Encryption
 internal import Faults
 internal import NIOCore
@@ -68,7 +69,7 @@ extension NetworkContext {
     func make(
         _ call: OutgoingCall, host: String, port: Int, on loop: any EventLoop, isPlain: Bool = false
     ) {
-        let address = "\(host):\(port)"
+        let address = HostPort.text(host, port)
         connect(host: host, port: port, on: loop).whenComplete { result in
             do {
                 let channel = try result.get()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 public import Encryption
 public import Faults
 internal import Glibc
@@ -78,7 +79,7 @@ public final class PeerNetwork: Sendable {
                 to: SocketAddress(ipAddress: settings.host, port: settings.port)
             ).get()
         } catch {
-            throw Self.fault(error, listeningOn: "\(settings.host):\(settings.port)")
+            throw Self.fault(error, listeningOn: HostPort.text(settings.host, settings.port))
         }
         let isClosed = state.withLock { state in
             state.listener = channel

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import BrokerRuntime
+internal import Bytes
 internal import ClusterCore
 internal import GroupCore
 
@@ -86,7 +87,8 @@ extension RequestHandlers {
                 "The directory that stores the log data."),
             entry(
                 "advertised.listeners", .list,
-                "\(settings.listenerLabel)://\(advertised.host):\(advertised.port)", nil,
+                "\(settings.listenerLabel)://\(HostPort.text(advertised.host, advertised.port))",
+                nil,
                 "The addresses advertised to clients."),
             entry(
                 "num.partitions", .int, "\(broker.topicDefaults.partitionCount)",

@@ -30,9 +30,7 @@ public struct ListenAddress: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Host and port, IPv6 in brackets.
-    public var description: String {
-        host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-    }
+    public var description: String { HostPort.text(host, port) }
 }
 
 extension ListenAddress {

@@ -61,7 +61,7 @@ public struct TelemetrySettings: Sendable, Equatable {
 
         /// The URL.
         var text: String {
-            "\(isSecure ? "https" : "http")://\(host.contains(":") ? "[\(host)]" : host):\(port)\(path)"
+            "\(isSecure ? "https" : "http")://\(HostPort.text(host, port))\(path)"
         }
     }
 
