@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 import signal
+import ssl
 import subprocess
 import tarfile
 
@@ -106,7 +107,7 @@ def start_container(packages, tmp_path):
         containers.append(container)
         return container
 
-    start.config, start.log = config, log
+    start.config, start.log, start.root = config, log, root
     yield start
     for container in containers:
         container.end()
@@ -127,3 +128,10 @@ def test_the_image_serves_once_plaintext_is_accepted(start_container):
     test, *health = start_container.config["Healthcheck"]["Test"]
     assert test == "CMD" and second.run(*health, user=8400).strip() == "ok"
     assert second.signal(signal.SIGTERM) == 0
+
+
+def test_the_image_trusts_the_ca_of_amazon_s3(start_container):
+    bundle = start_container.root / "etc/ssl/certs/ca-certificates.crt"
+    assert bundle.stat().st_mode & 0o004
+    authorities = ssl.create_default_context(cafile=bundle).get_ca_certs()
+    assert any((("commonName", "Amazon Root CA 1"),) in ca["subject"] for ca in authorities)
