@@ -6,9 +6,10 @@
 
 passes=.ci/soak-passes.txt
 
-# The last commit that changed anything but the passes; with a plus if there are other changes.
+# The last commit that changed more than the passes and documents; with a plus if such a change is not
+# committed. The figures of a release can only be written after its commit.
 present_commit() {
-    local commit others=(-- . ":!$passes")
+    local commit others=(-- . ":!$passes" ':!docs' ':!*.md')
     commit=$(git log -1 --format=%h --abbrev=10 "${others[@]}" 2>/dev/null) || commit=unknown
     [ -z "$(git status --porcelain "${others[@]}" 2>/dev/null)" ] || commit+=+
     echo "$commit"
