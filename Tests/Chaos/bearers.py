@@ -55,6 +55,8 @@ class Tokens(Part):
             client.options = {
                 "security.protocol": "sasl_ssl", "sasl.mechanism": "OAUTHBEARER",
                 "ssl.ca.location": str(self.authority.certificate), "oauth_cb": self.issue}
+        # The default: librdkafka fails its queued records if a reauthentication times out.
+        self.writer.options["socket.timeout.ms"] = 60_000
 
     def issue(self, _config: str) -> tuple[str, float]:
         self.issued += 1
