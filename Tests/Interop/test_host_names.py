@@ -52,6 +52,15 @@ def run(command, variables):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
+def replacing(path, file):
+    """The prefix of a command that sees a file at a path of the system."""
+    prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c",
+              f'mount --bind "$0" {path} && exec "$@"', file]
+    if run([*prefix, "true"], None).returncode:
+        pytest.skip(f"needs a mount namespace to replace {path}")
+    return prefix
+
+
 @CASES
 def test_an_issuer_is_verified_by_name(binary, authority, site, tmp_path, is_accepted):
     ports = ("listen.grpc.address", "listen.kafka.address", "gossip.bind")
@@ -83,13 +92,26 @@ def test_another_registry_is_verified_by_name(binary, make_server, authority, si
     assert ("Certificate" in output) != is_accepted
 
 
+@pytest.mark.parametrize(("host", "name", "is_accepted"), [
+    ("logs.s3.localhost", "*.s3.localhost", True),
+    ("old.logs.s3.localhost", "*.s3.localhost", False),
+    ("s3.localhost", "*.s3.localhost", False),
+])
+def test_a_wildcard_stands_for_one_label(
+        binary, make_server, authority, site, tmp_path, host, is_accepted):
+    hosts = tmp_path / "hosts"
+    hosts.write_text(f"127.0.0.1 {host}\n")
+    command = [*replacing("/etc/hosts", hosts), binary, "schema", "import", site.url,
+               "--source-ca", authority.certificate]
+    output = run(command, make_server().client_environment()).stdout
+    assert bool(site.paths) == is_accepted, output
+    assert ("Certificate" in output) != is_accepted
+
+
 @CASES
 def test_only_a_clients_own_ca_may_certify_the_address(
         binary, make_server, authority, host, name, is_accepted):
-    trusting = ["unshare", "--map-root-user", "--mount", "sh", "-c",
-                f'mount --bind "$0" {SYSTEM_CAS} && exec "$@"', authority.certificate]
-    if run([*trusting, "true"], None).returncode:
-        pytest.skip("needs a mount namespace to replace the system's CAs")
+    trusting = replacing(SYSTEM_CAS, authority.certificate)
     certificate, key = authority.issue("server", host=name)
     server = make_server({"tls.cert": certificate, "tls.key": key})
     command = [binary, "topic", "list", "--server",
