@@ -8,14 +8,15 @@ from confluent_kafka import Producer
 
 from application import SECONDS
 from java_client import JavaClient
-from transaction_wire import GROUPS, part
+from transaction_proxy import OFFSET_FETCH, Proxy
+from transaction_wire import GROUPS, move_coordinator, part
 
 TOPIC, PARTITIONS = "orders", 6
 
 
 class Group(JavaClient):
-    def __init__(self, java, cluster):
-        super().__init__(java, "Groups", cluster, cluster.create(TOPIC, PARTITIONS))
+    def __init__(self, java, cluster, proxy=None):
+        super().__init__(java, "Groups", proxy or cluster, cluster.create(TOPIC, PARTITIONS))
         self.cluster = cluster
         self.written = 0
 
@@ -80,3 +81,12 @@ def test_a_live_group_rolls_to_the_consumer_protocol_and_back(group):
     group.step("leave d", shares=[6])
     group.step("join b classic cooperative", shares=[3, 3])
     assert group.ask("revoked a") == "3"
+
+
+@pytest.mark.parametrize("join", ["join a", "join a classic"])
+def test_a_member_resumes_if_the_coordinator_moves_while_it_fetches_offsets(java, cluster, join):
+    with Proxy(cluster.servers.values()) as proxy, contextlib.closing(
+            Group(java, cluster, proxy)) as group:
+        proxy.before_next[OFFSET_FETCH] = lambda: move_coordinator(cluster, TOPIC)
+        group.step(join, shares=[6])
+        assert not proxy.before_next

@@ -81,6 +81,8 @@ class Group:
             client.stop()
         for client in self.clients:
             client.end()
+        if found:
+            found.append(f"the members' last errors: {[one.errors[-3:] for one in self.members]}")
         return [f"group {self.offsets.group}: {violation}" for violation in found]
 
 

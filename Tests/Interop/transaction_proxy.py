@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy in front of each server, which can delay an EndTxn request as a network might."""
+"""A proxy in front of each server, which can delay a request as a network might."""
 
 import contextlib
 import socket
@@ -8,7 +8,7 @@ import threading
 
 from kafka_wire import SECONDS
 
-END_TXN = 26
+OFFSET_FETCH, END_TXN = 9, 26
 
 
 def frames(connection):
@@ -40,6 +40,7 @@ class Proxy:
         self.replacements = {b"transaction.version": b"transaction.unknown"} if hides_v2 else {}
         self.listeners, self.links, self.threads, self.end_versions = [], [], [], []
         self.drops_ends, self.delays, self.delayed = False, False, None
+        self.before_next = {}  # API key -> function that the next such request waits for
         for server in servers:
             host, port = server.kafka.rsplit(":", 1)
             listener = socket.create_server((host, 0))
@@ -105,6 +106,8 @@ class Proxy:
         with contextlib.suppress(OSError):
             for frame in frames(link.client):
                 key, version = struct.unpack_from(">hh", frame, 4)
+                if function := self.before_next.pop(key, None):
+                    function()
                 if key == END_TXN:
                     self.end_versions.append(version)
                     if self.drops_ends:

@@ -190,6 +190,11 @@ def lead(cluster, topic, number, leader, replicas=None):
     eventually(is_elected, SECONDS, f"that server {leader} leads")
 
 
+def move_coordinator(cluster, name):
+    number = part(name)
+    lead(cluster, GROUPS, number, cluster.leader(GROUPS, number) % len(cluster.servers) + 1)
+
+
 def folder_of(server, topic):
     """The directory of a server's replica of partition 0."""
     with Wire(server) as wire:

@@ -48,10 +48,7 @@ extension RequestHandlers {
                 cell.committedOffset = Self.offset(of: partition)
                 cell.committedLeaderEpoch = partition.committed?.leaderEpoch ?? -1
                 cell.metadata = partition.committed?.metadata ?? ""
-                // Version 1 has no error field for the whole response.
-                cell.errorCode = context.apiVersion < 2 ? found.error : .none
-                if partition.isUnstable { cell.errorCode = .unstableOffsetCommit }
-                if found.hidden.contains(topic.name) { cell.errorCode = .topicAuthorizationFailed }
+                cell.errorCode = found.error(of: partition, in: topic.name)
                 return cell
             }
             return row
@@ -79,8 +76,7 @@ extension RequestHandlers {
                 cell.committedOffset = Self.offset(of: partition)
                 cell.committedLeaderEpoch = partition.committed?.leaderEpoch ?? -1
                 cell.metadata = partition.committed?.metadata ?? ""
-                if partition.isUnstable { cell.errorCode = .unstableOffsetCommit }
-                if found.hidden.contains(topic.name) { cell.errorCode = .topicAuthorizationFailed }
+                cell.errorCode = found.error(of: partition, in: topic.name)
                 return cell
             }
             return row
@@ -103,6 +99,15 @@ extension RequestHandlers {
         var topics: [OffsetFetch.TopicRows]
         /// The requested topics that the client may not see; their partitions have no offset.
         var hidden: Set<String> = []
+
+        /// Rows repeat the group's error.
+        ///
+        /// Version 1 has no other field for it. Sarama reads no other in any version, and would take
+        /// the offset -1 as a reason to reset its position.
+        func error(of row: OffsetFetch.Row, in topic: String) -> KafkaErrorCode {
+            if hidden.contains(topic) { return .topicAuthorizationFailed }
+            return row.isUnstable ? .unstableOffsetCommit : error
+        }
     }
 
     /// The committed offsets of the requested partitions; with `nil`, of all that have some.
@@ -111,7 +116,11 @@ extension RequestHandlers {
         member: (id: String?, epoch: Int32) = (nil, -1), in scope: RequestScope
     ) async -> Committed {
         func failed(_ error: KafkaErrorCode) -> Committed {
-            Committed(error: error, topics: (topics ?? []).map(Self.withoutOffsets))
+            // On NOT_COORDINATOR, librdkafka retries only if a row is unstable (its issue 5586).
+            let isUnstable = requiresStable && error == .notCoordinator
+            return Committed(
+                error: error,
+                topics: (topics ?? []).map { Self.withoutOffsets($0, isUnstable: isUnstable) })
         }
         let groups: GroupCoordinator
         do throws(Fault) {
@@ -154,12 +163,18 @@ extension RequestHandlers {
                     || !scope.allows(.describe, on: Resource(.topic, topic.name), isSilent: true)
             }
         }
-        return Committed(topics: found + hidden.map(Self.withoutOffsets), hidden: names)
+        return Committed(topics: found + hidden.map { Self.withoutOffsets($0) }, hidden: names)
     }
 
-    private static func withoutOffsets(_ topic: OffsetFetch.Topic) -> OffsetFetch.TopicRows {
+    private static func withoutOffsets(
+        _ topic: OffsetFetch.Topic, isUnstable: Bool = false
+    ) -> OffsetFetch.TopicRows {
         OffsetFetch.TopicRows(
             name: topic.name,
-            rows: topic.partitions.map { OffsetFetch.Row(partition: $0, committed: nil) })
+            rows: topic.partitions.map { partition in
+                var row = OffsetFetch.Row(partition: partition, committed: nil)
+                row.isUnstable = isUnstable
+                return row
+            })
     }
 }
