@@ -49,7 +49,8 @@ extension RequestHandlers {
             switch error.code {
             case .accessDenied: response.errorCode = .clusterAuthorizationFailed
             case .overloaded where broker.refusesProducers: response.errorCode = .policyViolation
-            case .diskFull, .overloaded, .notLeader, .unreachable, .deadlineExceeded:
+            case .diskFull, .overloaded, .notLeader, .unreachable, .deadlineExceeded, .shuttingDown,
+                .cancelled:
                 response.errorCode = .coordinatorLoadInProgress
             default: response.errorCode = KafkaErrorCode(error)
             }

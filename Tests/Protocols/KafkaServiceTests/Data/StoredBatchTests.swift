@@ -119,7 +119,7 @@ struct StoredBatchTests {
         }
     }
 
-    @Test("a producer that needs an id while the disk is full tries again")
+    @Test("a producer that needs an id while the disk is full or the server stops tries again")
     func producerIDs() async throws {
         let disk = SimulatedFileSystem()
         let fixture = try AdminFixture(disk)
@@ -134,6 +134,10 @@ struct StoredBatchTests {
         }
         #expect(full.errorCode == .coordinatorLoadInProgress)
         await fixture.broker.close()
+        let stopped: InitProducerIdResponse = try await fixture.call(request, version: 4) {
+            $0.initProducerId
+        }
+        #expect(stopped.errorCode == .coordinatorLoadInProgress)
     }
 
     @Test("a record that the disk has lost ends a consumer, and what passes does not")
