@@ -183,8 +183,10 @@ class RawMember:
             topics=[topics(name=topic, partitions=[row])])
         return self.group.ask(lambda wire: wire.ask(request).topics[0].partitions[0]).error_code
 
-    def fetch_offsets(self, epoch):
+    def fetch_offsets(self, epoch, topic=None):
         kind = consumer.OffsetFetchRequest
+        topics = topic and [kind.OffsetFetchRequestGroup.OffsetFetchRequestTopics(
+            name=topic, partition_indexes=[0])]
         request = kind(version=9, require_stable=False, groups=[kind.OffsetFetchRequestGroup(
-            group_id=self.group.name, member_id=self.name, member_epoch=epoch, topics=None)])
+            group_id=self.group.name, member_id=self.name, member_epoch=epoch, topics=topics)])
         return self.group.ask(lambda wire: wire.ask(request).groups[0])

@@ -182,6 +182,8 @@ def test_a_member_that_never_revokes_is_removed(group, name, start):
 
     assert eventually(is_removed, SECONDS, "the removal") == UNKNOWN_MEMBER_ID
     assert stuck.commit(name, 0, stuck.epoch) == UNKNOWN_MEMBER_ID
+    fetched = stuck.fetch_offsets(stuck.epoch, name)
+    assert (fetched.error_code, fetched.topics) == (UNKNOWN_MEMBER_ID, [])
     settle([other], PARTITIONS)
 
 

@@ -132,6 +132,28 @@ struct PartitionCoordinatorTests {
         await server.close()
     }
 
+    @Test("hides the offset of an unknown topic only after catching up", arguments: [false, true])
+    func laggingMetadata(isNew: Bool) async throws {
+        let attempts = Collector<Bool>()
+        let topics = TopicSource.fake(
+            hasTopic: { isNew && attempts.all.count > 1 },
+            catchUp: { () throws(Fault) in
+                attempts.add(true)
+                if attempts.all.count == 1 { throw Fault(.unreachable, "there is no controller") }
+            })
+        let server = try await TestServer(try TestServer.disk(), topics: topics)
+        #expect(await server.commit(5) == nil)
+        let request = OffsetFetch(groupID: "readers", topics: nil)
+        #expect(await server.groups.currentOffsets(request).error == .coordinatorLoadInProgress)
+        for _ in 0..<2 {
+            let rows = await server.groups.currentOffsets(request).topics.flatMap(\.rows)
+            #expect(rows.map(\.committed?.offset.rawValue) == [isNew ? 5 : nil])
+        }
+        // The offsets of known topics do not depend on the controller.
+        if isNew { #expect(attempts.all.count == 2) }
+        await server.close()
+    }
+
     @Test("keeps the offsets of an unknown topic while the server cannot catch up")
     func noController() async throws {
         let disk = try TestServer.disk()

@@ -126,7 +126,11 @@ extension TopicSource {
             settings: [])
         let elsewhere = Fault(.notLeader, "the partition is on another server")
         return TopicSource(
-            topics: { hasTopic() ? [logs] : [] }, topic: { _ in logs },
+            topics: { hasTopic() ? [logs] : [] },
+            topic: { (_) throws(Fault) in
+                guard hasTopic() else { throw Fault(.topicNotFound, "the topic is unknown") }
+                return logs
+            },
             partition: { (_, _) throws(Fault) in throw elsewhere },
             find: { (_, _) throws(Fault) in throw elsewhere },
             backlog: { (_, _) throws(Fault) in throw elsewhere }, describe: { _ in [] },

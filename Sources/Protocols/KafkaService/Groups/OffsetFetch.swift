@@ -116,8 +116,11 @@ extension RequestHandlers {
         member: (id: String?, epoch: Int32) = (nil, -1), in scope: RequestScope
     ) async -> Committed {
         func failed(_ error: KafkaErrorCode) -> Committed {
-            // On NOT_COORDINATOR, librdkafka retries only if a row is unstable (its issue 5586).
-            let isUnstable = requiresStable && error == .notCoordinator
+            // librdkafka rejoins silently, but would pass the errors of rows to the application.
+            if error == .unknownMemberId { return Committed(error: error, topics: []) }
+            // It is sure to retry only if a row is unstable (its issue 5586).
+            let isUnstable =
+                requiresStable && [.notCoordinator, .coordinatorLoadInProgress].contains(error)
             return Committed(
                 error: error,
                 topics: (topics ?? []).map { Self.withoutOffsets($0, isUnstable: isUnstable) })
@@ -137,7 +140,7 @@ extension RequestHandlers {
         fetch.requiresStable = requiresStable
         fetch.memberID = member.id
         fetch.memberEpoch = member.epoch
-        let answer = await groups.offsetFetch(fetch)
+        let answer = await groups.currentOffsets(fetch)
         if let error = answer.error {
             // Consumers before Kafka 3.9 fail if this response says "not available".
             return failed(
@@ -145,11 +148,7 @@ extension RequestHandlers {
         }
         var found = answer.topics
         for topic in found.indices {
-            let name = found[topic].name
-            for row in found[topic].rows.indices {
-                guard let committed = found[topic].rows[row].committed,
-                    found[topic].rows[row].isUnstable || !groups.isCurrent(committed, name)
-                else { continue }
+            for row in found[topic].rows.indices where found[topic].rows[row].isUnstable {
                 found[topic].rows[row].committed = nil
             }
             // A request for all offsets returns no rows without one.

@@ -65,15 +65,13 @@ enum MemberRequests {
             groupID: request.group,
             topics: [.init(name: topic.name, partitions: Set(request.partitions).sorted())])
         fetch.requiresStable = true
-        let result = await groups.offsetFetch(fetch)
+        let result = await groups.currentOffsets(fetch)
         if let error = result.error { throw Fault(error, forMemberOf: request.group) }
         var response = Cordwood_V1_FetchOffsetsResponse()
         for row in result.topics.flatMap(\.rows) {
             if row.isUnstable {
                 response.pending.append(row.partition)
-            } else if let committed = row.committed, committed.offset.rawValue >= 0,
-                groups.isCurrent(committed, topic.name)
-            {
+            } else if let committed = row.committed, committed.offset.rawValue >= 0 {
                 response.offsets[row.partition] = committed.offset.rawValue
             }
         }

@@ -86,6 +86,33 @@ extension GroupCoordinator {
         return answer
     }
 
+    /// Returns the committed offsets at which consumers resume: none of a deleted topic.
+    ///
+    /// A consumer without an offset resets its position, and an unknown topic may merely be new. So an
+    /// offset is left out only after the server's metadata has caught up.
+    package func currentOffsets(_ request: OffsetFetch) async -> OffsetFetch.Answer {
+        let stored = await offsetFetch(request)
+        guard let topics else { return .init(error: stored.error ?? .coordinatorNotAvailable) }
+        func current() -> OffsetFetch.Answer {
+            var answer = stored
+            for (place, topic) in stored.topics.enumerated() {
+                for (number, row) in topic.rows.enumerated() {
+                    guard let committed = row.committed, !topics.isCurrent(committed, topic.name)
+                    else { continue }
+                    answer.topics[place].rows[number].committed = nil
+                }
+            }
+            return answer
+        }
+        if current() == stored { return stored }
+        do {
+            try await topics.catchUp()
+        } catch {
+            return .init(error: .coordinatorLoadInProgress)
+        }
+        return current()
+    }
+
     /// Deletes committed offsets; returns once the deletion is durable.
     public func offsetDelete(_ request: OffsetDelete) async -> OffsetDelete.Answer {
         let response = await perform(.offsetDelete(request), of: request.groupID)

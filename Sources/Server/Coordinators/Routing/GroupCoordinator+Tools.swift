@@ -46,12 +46,7 @@ extension GroupCoordinator {
     ///
     /// A commit may have been in flight while its topic was deleted and created anew.
     public func isCurrent(_ committed: CommittedOffset, _ topic: String) -> Bool {
-        guard committed.topicID != 0 else { return true }
-        do throws(Fault) {
-            return try topics?.topic(topic).topicID.number == committed.topicID
-        } catch {
-            return false
-        }
+        topics?.isCurrent(committed, topic) ?? (committed.topicID == 0)
     }
 
     // MARK: Changes

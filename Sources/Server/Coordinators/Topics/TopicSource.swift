@@ -79,6 +79,12 @@ package struct TopicSource: Sendable {
         try partition(try topic(name).topicID, number)
     }
 
+    /// Whether a committed offset belongs to the topic that this server knows by a name.
+    func isCurrent(_ committed: CommittedOffset, _ name: String) -> Bool {
+        // A name without a topic has no id.
+        committed.topicID == 0 || committed.topicID == (try? topic(name))?.topicID.number
+    }
+
     /// All topics that this server knows, as the input of assignors.
     var assignable: GroupTopics {
         GroupTopics(
