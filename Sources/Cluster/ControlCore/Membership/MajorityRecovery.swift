@@ -123,7 +123,6 @@ package final class MajorityRecovery {
                     self.context.call($0, call, then: finishing($1))
                 }
             },
-            { self.awaitConnections(without: lost, then: $0) },
         ]
         let followed = step(of: completion) { [self] (_: Void) in
             restorePartitions(without: lost, then: completion)
@@ -192,7 +191,7 @@ package final class MajorityRecovery {
             unopened.search(groups, on: remaining(without: lost), besides: found, then: searched)
         }
         guard isFinal else { return try remains(without: lost, isFinal: false, then: listed) }
-        try stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: listed)
+        stableRemains(without: lost, after: [:], relistings: Self.relistingsMax, then: listed)
     }
 
     /// Lists the replicas until each group that needs a restoration is the same in two lists.
@@ -202,7 +201,7 @@ package final class MajorityRecovery {
     private func stableRemains(
         without lost: Set<UInt32>, after earlier: Remains, relistings: Int,
         then completion: @escaping Completion<Remains>
-    ) throws(Fault) {
+    ) {
         let listed = step(of: completion) { [self] (found: Remains) throws(Fault) in
             let isStable = ([.metadata] + partitions(without: lost, found)).allSatisfy { group in
                 let survivors = found[group]?.map(\.survivor) ?? []
@@ -213,17 +212,17 @@ package final class MajorityRecovery {
             guard relistings > 0 else {
                 throw Fault(.overloaded, "replicas without a majority are still changing")
             }
-            let again = step(of: completion) { [self] (_: Void) throws(Fault) in
-                try stableRemains(
-                    without: lost, after: found, relistings: relistings - 1, then: completion)
-            }
             context.wait(atMost: Self.relistingPause) {
                 false
-            } then: { _ in
-                again(.success(()))
+            } then: { [self] _ in
+                stableRemains(
+                    without: lost, after: found, relistings: relistings - 1, then: completion)
             }
         }
-        try remains(without: lost, isFinal: true, then: listed)
+        let connected = step(of: completion) { [self] (_: Void) throws(Fault) in
+            try remains(without: lost, isFinal: true, then: listed)
+        }
+        awaitConnections(without: lost, then: connected)
     }
 
     /// Includes the voters and connected servers that this one's state lacks, since it may be behind.

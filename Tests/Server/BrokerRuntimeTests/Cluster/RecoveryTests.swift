@@ -74,6 +74,37 @@ struct RecoveryTests {
         }
     }
 
+    @Test("wait for a server that is not connected between two lists of the replicas")
+    func lateConnection() async throws {
+        try await withCluster(4) { cluster in
+            let broker = try cluster.broker(1)
+            _ = try await broker.createTopic("t", partitionCount: 1, settings: ["replicas": "3"])
+            try await cluster.waitForVotes()
+            try await cluster.waitForReplicas(of: "t", 3)
+            let voters = try #require(broker.clusterState.topic("t")).placements[0].wanted.voters
+            let lost = Set(voters.filter { $0 != 1 }.prefix(2))
+            let late = try #require(Set<UInt32>(2...4).subtracting(lost).first)
+            for server in lost { try await cluster.crash(server) }
+
+            let outages = Collector<Task<Void, any Error>>()
+            cluster.afterCall { server, kind in
+                guard server == late, kind == RemainsCall.kind.rawValue else { return }
+                // A server that has just been admitted looks the same.
+                broker.disconnected(from: late)
+                outages.add(
+                    Task {
+                        try await Task.sleep(for: .milliseconds(300))
+                        broker.connected(to: late)
+                    })
+            }
+            _ = try await broker.recover(without: lost)
+            #expect(outages.all.count >= 4)
+            for outage in outages.all { try await outage.value }
+            cluster.afterCall { _, _ in }
+            try await append(0..<1, to: "t", in: cluster)
+        }
+    }
+
     @Test("ignore messages of a server from the moment they give it up")
     func unheard() async throws {
         try await withCluster(1) { cluster in
