@@ -163,6 +163,7 @@ class Reader(Client):
         super().__init__(*arguments)
         self.read = {partition: [] for partition in range(self.partitions)}
         self.counts = {}  # The number of records to read before it ends.
+        self.last = {}  # partition -> leader epoch and offset of the last record
 
     def run(self):
         with contextlib.closing(confluent_kafka.Consumer({
@@ -175,6 +176,7 @@ class Reader(Client):
                 for message in client.consume(500, 0.2):
                     if message.error() is None:
                         self.read[message.partition()].append((message.offset(), message.value()))
+                        self.last[message.partition()] = (message.leader_epoch(), message.offset())
                     elif message.error().code() == KafkaError._AUTO_OFFSET_RESET:
                         raise KafkaException(message.error())
                     # The client recovers from other errors by itself.

@@ -17,6 +17,7 @@ import checker  # noqa: E402
 import clocks  # noqa: E402
 import faults  # noqa: E402
 import tables  # noqa: E402
+from epochs import EpochChecker  # noqa: E402
 from load import value  # noqa: E402
 from offsets import Offsets  # noqa: E402
 from report import Timeline  # noqa: E402
@@ -273,3 +274,19 @@ def test_replicas_that_differ_or_are_not_cleaned():
     assert not list(tables.check_cleaned("t-0", kept(2)))
     assert list(tables.check_cleaned("t-0", kept(0, 2, 3))) == [
         "t-0: 2 of 3 records are superseded or tombstones"]
+
+
+def test_a_leader_must_have_the_epoch_and_offset_that_were_read():
+    fake = types.SimpleNamespace
+    epochs = EpochChecker(fake(kafka=""), fake(topic="t", partitions=1))
+
+    def check(epoch, end, error=0):
+        row = fake(partition=0, error_code=error, leader_epoch=epoch, end_offset=end)
+        epochs.check(fake(ask=lambda _: fake(topics=[fake(partitions=[row])])), {0: (2, 328)})
+
+    check(2, 329)
+    check(-1, -1, error=6)
+    assert epochs.answers == 1
+    for epoch, end in [(1, 321), (2, 328), (1, 329), (-1, -1)]:
+        with pytest.raises(AssertionError, match="was read in epoch 2"):
+            check(epoch, end)

@@ -2,6 +2,7 @@
 """The clients of a run, and the comparison of their records and changes with the servers'."""
 
 import checker
+from epochs import EpochChecker
 from groups import CLASSIC, CONSUMER, SESSION_SECONDS, Group
 from load import SECONDS, Reader
 from server import eventually
@@ -19,9 +20,10 @@ class Workload:
         self.writers = [kind(cluster, kind.name, PARTITIONS) for kind in writer_kinds]
         self.operators = operators
         self.reader = Reader(cluster, self.writers[0].topic, PARTITIONS)
+        self.epochs = EpochChecker(cluster, self.reader)
         self.groups = [Group(cluster, self.writers[1].topic, PARTITIONS, protocol, session_seconds)
                        for protocol in protocols]
-        self.clients = [*self.writers, self.reader, *operators,
+        self.clients = [*self.writers, self.reader, self.epochs, *operators,
                         *(client for group in self.groups for client in group.clients)]
         self.violations = []
 
@@ -54,6 +56,7 @@ class Workload:
         read = found[self.reader.topic]
         self.reader.counts = {partition: len(records) for partition, records in read.items()}
         self.reader.end()
+        self.epochs.end()
         for group in self.groups:
             self.violations += group.finish(found[group.topic])
         for writer in self.writers:
@@ -70,6 +73,7 @@ class Workload:
         answers = ", ".join(
             f"{one.offset_reader.answers} times in group {one.protocol}" for one in self.groups)
         return (f"committed offsets were compared {answers}\n"
+                f"the ends of leader epochs were compared {self.epochs.answers} times\n"
                 f"all acknowledged records are there: {records}\n"
                 f"all acknowledged changes are in effect at every server: {changes}")
 
