@@ -13,7 +13,7 @@ class EpochChecker(Client):
     """Asks each server for the end of the leader epoch of a reader's last records.
 
     librdkafka does so too, but compares the response with its position at that time, which a fetch
-    may have moved to a later epoch. If only it reports a truncation, suspect that.
+    may have moved to a later epoch. See Tests/Interop/test_leader_epochs.py.
     """
 
     name = "checker of leader epochs"

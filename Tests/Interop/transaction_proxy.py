@@ -8,7 +8,7 @@ import threading
 
 from kafka_wire import SECONDS
 
-OFFSET_FETCH, END_TXN = 9, 26
+FETCH, OFFSET_FETCH, OFFSET_FOR_LEADER_EPOCH, END_TXN = 1, 9, 23, 26
 
 
 def frames(connection):

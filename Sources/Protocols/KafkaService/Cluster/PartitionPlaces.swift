@@ -11,10 +11,12 @@ internal import Records
 struct PartitionPlaces: Sendable, Equatable {
     /// The leader; -1 if clients can reach none.
     var leader: Int32 = -1
-    /// The leader's term; -1 without a leader.
+    /// The leader's term, even if clients cannot reach it; 0 if this server knows no leader.
     ///
-    /// Clients ignore answers with a lower epoch than the last one that they have seen.
-    var leaderEpoch: Int32 = -1
+    /// Clients ignore answers with a lower epoch than the last one that they have seen. So a
+    /// candidate's term would hide the real leader from them. On -1 they would forget their epoch, after
+    /// which librdkafka can take the same leader's new records for a truncation.
+    var leaderEpoch: Int32 = 0
     var replicas: [Int32] = []
     var inSync: [Int32] = []
 
@@ -46,11 +48,9 @@ extension RequestHandlers {
         var places = PartitionPlaces(
             replicas: known.replicas.map { Int32(clamping: $0) },
             inSync: known.inSync.map { Int32(clamping: $0) })
-        let leader = known.leader.map { Int32(clamping: $0) }
-        if let leader, endpoints.contains(where: { $0.id == leader }) {
-            places.leader = leader
-            places.leaderEpoch = Int32(clamping: known.term.rawValue)
-        }
+        guard let leader = known.leader.map({ Int32(clamping: $0) }) else { return places }
+        places.leaderEpoch = Int32(clamping: known.term.rawValue)
+        if endpoints.contains(where: { $0.id == leader }) { places.leader = leader }
         return places
     }
 
