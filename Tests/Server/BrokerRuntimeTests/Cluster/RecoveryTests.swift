@@ -93,6 +93,7 @@ struct RecoveryTests {
                 broker.disconnected(from: late)
                 outages.add(
                     Task {
+                        // Longer than the pause between two lists.
                         try await Task.sleep(for: .milliseconds(300))
                         broker.connected(to: late)
                     })
