@@ -14,12 +14,13 @@ import Testing
 
 /// The start and the end of a node.
 @Suite struct LifecycleTests {
-    /// Fails if a socket on a node's port is still open.
+    /// Fails if a node still listens on its port. Its connections may be in TIME_WAIT.
     private func expectFree(_ endpoint: Endpoint) async throws {
         let address = try #require(endpoint.socketAddress)
         let packets = try PacketSocket.bind(to: address)
         close(packets)
         let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .bind(to: address).get()
         try await listener.close()
     }
