@@ -14,7 +14,7 @@ import Testing
 
 /// The start and the end of a node.
 @Suite struct LifecycleTests {
-    /// Fails if a node still listens on its port. Its connections may be in TIME_WAIT.
+    /// Fails if a node still listens on its port; its connections may be in TIME_WAIT.
     private func expectFree(_ endpoint: Endpoint) async throws {
         let address = try #require(endpoint.socketAddress)
         let packets = try PacketSocket.bind(to: address)
