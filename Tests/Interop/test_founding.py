@@ -47,6 +47,8 @@ class Template:
             return all(set(view.brokers) == {1, 2, 3} for view in found) and {
                 view.cluster_id for view in found}
         assert len(eventually(views, SECONDS * 4, "that each server names all")) == 1
+        # SwiftNIO prints this if the listener of a waiting server outlives its event loop.
+        assert "Cannot schedule tasks" not in self.log()
 
     def log(self):
         return "\n".join(server.log() for server in self.servers)

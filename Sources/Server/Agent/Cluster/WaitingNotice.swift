@@ -83,9 +83,10 @@ actor WaitingNotice {
         services?.drain.begin()
         if let listener {
             listener.server.beginGracefulShutdown()
-            let limit = Task {
+            // Without the server, which must be released before its loops are shut down.
+            let limit = Task { [serving = listener.serving] in
                 // Cancelled once all connections are closed.
-                if (try? await Task.sleep(for: .seconds(1))) != nil { listener.serving.cancel() }
+                if (try? await Task.sleep(for: .seconds(1))) != nil { serving.cancel() }
             }
             _ = await listener.serving.result
             limit.cancel()
