@@ -300,7 +300,7 @@ let package = Package(
             "Server/Issuers",
             [
                 "Callers", "Tokens", "Meters", "ClusterCore", "AccessCore", "Faults", "Bytes", jwt,
-                "WebClient", httpClient, nioCore, nioPosix, nioHTTP1, tls, logging,
+                "Encryption", "WebClient", httpClient, nioCore, nioPosix, nioHTTP1, tls, logging,
             ]),
         module(
             "Server/BrokerRuntime",
@@ -396,7 +396,7 @@ let package = Package(
                 "Traces", "ClusterCore", "AccessCore", "Membership", "SerfCore", "SerfWire",
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", arguments, httpClient, nioCore, nioHTTP1, tls,
-                "Issuers", "Tokens", "WebClient", logging,
+                "Issuers", "Tokens", "Encryption", "WebClient", logging,
             ]),
         program("Client/cordwood", ["Commands"]),
 
@@ -543,7 +543,7 @@ let package = Package(
             "Protocols/LogServiceTests",
             [
                 "BrokerSupport", "Coordinators", "Participation", "SimulatedDisk", "Disk",
-                "Compression", logging, nioEmbedded, http2,
+                "Compression", nioEmbedded,
             ]),
         tests("Client/CordwoodClientTests", ["CordwoodTesting", nioEmbedded]),
         tests("Client/CordwoodTestingTests"),

@@ -89,7 +89,7 @@ def test_another_registry_is_verified_by_name(binary, make_server, authority, si
     command = [binary, "schema", "import", site.url, "--source-ca", authority.certificate]
     output = run(command, make_server().client_environment()).stdout
     assert bool(site.paths) == is_accepted, output
-    assert ("Certificate" in output) != is_accepted
+    assert ("not valid for this address" in output) != is_accepted
 
 
 @pytest.mark.parametrize(("host", "name", "is_accepted"), [
@@ -105,7 +105,7 @@ def test_a_wildcard_stands_for_one_label(
                "--source-ca", authority.certificate]
     output = run(command, make_server().client_environment()).stdout
     assert bool(site.paths) == is_accepted, output
-    assert ("Certificate" in output) != is_accepted
+    assert ("not valid for this address" in output) != is_accepted
 
 
 @CASES

@@ -2,6 +2,7 @@
 
 internal import AsyncHTTPClient
 internal import Bytes
+internal import Encryption
 internal import Faults
 internal import Foundation
 internal import NIOCore
@@ -77,7 +78,7 @@ struct SourceRegistry: Sendable {
             )
         } catch {
             throw Fault(
-                .unreachable, "cannot read \(url): \(error)",
+                .unreachable, "cannot read \(url): \(error.serverTLSFailure ?? "\(error)")",
                 hint: "Check the URL, and --source-ca.")
         }
         if status == 404, !required, json?["error_code"] != nil { return nil }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import AsyncHTTPClient
+internal import Encryption
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
@@ -22,10 +23,9 @@ struct HTTPCollector: ConnectedCollector {
         _ settings: TelemetrySettings, at endpoint: TelemetrySettings.Endpoint,
         _ headers: CollectorHeaders
     ) {
-        var configuration = HTTPClient.Configuration(
+        let configuration = HTTPClient.Configuration(
             host: endpoint.host,
             trusting: settings.authorities.isEmpty ? nil : .file(settings.authorities))
-        configuration.connectionPool.retryConnectionEstablishment = true
         client = HTTPClient(configuration: configuration)
         var endpoint = endpoint
         if endpoint.path.isEmpty { endpoint.path = "/v1/traces" }
@@ -60,7 +60,7 @@ struct HTTPCollector: ConnectedCollector {
             let body = try await response.body.collect(upTo: Self.responseMax)
             return .taken(refused: TraceExport.refusedCount(in: Array(buffer: body)))
         } catch {
-            return .busy("\(error)", retryAfter: nil)
+            return .busy(error.serverTLSFailure ?? "\(error)", retryAfter: nil)
         }
     }
 }

@@ -2,6 +2,7 @@
 
 internal import AsyncHTTPClient
 internal import Bytes
+internal import Encryption
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOSSL
@@ -100,7 +101,8 @@ struct IssuerClient: Sendable {
             throw IssuerError(
                 reason: "\(request.url) sent no valid HTTP response", isTemporary: true)
         } catch {
-            throw IssuerError(reason: "cannot reach \(request.url): \(error)", isTemporary: true)
+            let cause = error.serverTLSFailure ?? "\(error)"
+            throw IssuerError(reason: "cannot reach \(request.url): \(cause)", isTemporary: true)
         }
         throw IssuerError(
             reason: "\(request.url) did not respond within \(Self.timeoutSeconds) s",
