@@ -21,8 +21,8 @@ from test_remedies import SECONDS, restart, site  # noqa: F401
 pytestmark = soak_only
 
 MIB = 1 << 20
-# A copy of the topic of `fill` then takes about ten seconds, in which the status can be seen.
-THROTTLED = {"leader.replication.throttled.rate": "192KiB"}
+# A copy of the topic of `fill` is then behind for about 15 s, in which the status can be seen.
+THROTTLED = {"leader.replication.throttled.rate": "1MiB"}
 
 
 def create(site, server, name="orders", **settings):
@@ -42,9 +42,9 @@ def produce(server, log, count, size=LARGE):
 
 
 def fill(site, server):
-    """Creates a topic with more batches than may be in flight, so that a new replica is behind."""
+    """Creates a topic of twice the 16 MiB that an in-sync replica may lack."""
     log = create(site, server)
-    produce(server, log, 1000, size=2000)
+    produce(server, log, 256, size=MIB // 8)
     site.wait_until_healthy()
     return log
 
@@ -195,6 +195,7 @@ def test_a_replica_that_contradicts_its_leader_is_moved_away(site):
 
 def leave_free(volume, size):
     """Fills a volume with the file `ballast`."""
+    assert volume.is_mount(), "the ballast would fill a file system of the machine"
     with open(volume / "ballast", "ab") as file, contextlib.suppress(OSError):
         # The server may take the last bytes meanwhile.
         while (excess := shutil.disk_usage(volume).free - size) > 0:
@@ -203,7 +204,7 @@ def leave_free(volume, size):
 
 def start_on_small_disk(site, make_volume):
     server = site.make({"disk.low": "128MiB", "disk.critical": "64MiB"})
-    make_volume(server.directory.name, "size=256m")
+    make_volume(server.directory, "size=256m")
     return server.start()
 
 
