@@ -220,12 +220,9 @@ def test_idle_clients_do_not_keep_their_last_message(servers, idle):
     Client(leader.channel()).produce("orders", [value])
     with contextlib.ExitStack() as clients:
         encoded = bytes(fetched(clients.enter_context(Wire(leader)).ask(fetch("orders"))).records)
-        count = 100 * min(SCALE, 4)
-        for _ in range(count):
+        for _ in range(100 * min(SCALE, 4)):
             idle(target, value, encoded, clients)
-        # A forwarded client has a receive buffer and two streams: docs/operating/sizing.md.
-        bound = 46 * MIB + count * 3 * (64 << 10)
-        eventually(lambda: max(map(anonymous_bytes, servers)) < bound,
+        eventually(lambda: max(map(anonymous_bytes, servers)) < (60 + 4 * SCALE) * MIB,
                    what="that the messages are released")
 
 
