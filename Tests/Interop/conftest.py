@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import sys
+import tempfile
 
 import pytest
 
@@ -34,9 +35,17 @@ def binary():
 
 
 @pytest.fixture(scope="session")
-def shared(binary, tmp_path_factory):
+def disk_path():
+    """A folder in TMPDIR. `tmp_path` may be in shared memory, which has no nonblocking reads, so
+    that a server treats every read as a miss of the page cache."""
+    with tempfile.TemporaryDirectory(prefix="cordwood-") as path:
+        yield pathlib.Path(path)
+
+
+@pytest.fixture(scope="session")
+def shared(binary, disk_path):
     """A server for tests that do no harm to it; it must outlive them all."""
-    server = Server(binary, tmp_path_factory.mktemp("shared")).start()
+    server = Server(binary, disk_path / "shared").start()
     yield server
     assert server.is_running(), f"a test brought the server down:\n{server.log()}"
     assert server.stop() == 0

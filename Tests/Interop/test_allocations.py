@@ -36,8 +36,9 @@ class CountedServer(Server):
 
 
 @pytest.fixture(scope="module")
-def server(binary, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("allocations")
+def server(binary, disk_path):
+    folder = disk_path / "allocations"
+    folder.mkdir(exist_ok=True)
     source = pathlib.Path(__file__).with_name("allocations.c")
     subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", folder / "count.so", source], check=True)
     (folder / "count").write_bytes(bytes(8))
