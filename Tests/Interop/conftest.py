@@ -5,6 +5,7 @@ import itertools
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 
@@ -36,9 +37,12 @@ def binary():
 
 @pytest.fixture(scope="session")
 def disk_path():
-    """A folder in TMPDIR. `tmp_path` may be in shared memory, which has no nonblocking reads, so
-    that a server treats every read as a miss of the page cache."""
-    with tempfile.TemporaryDirectory(prefix="cordwood-") as path:
+    """A folder on a disk. `tmp_path` and TMPDIR may be on a tmpfs, which has no nonblocking reads,
+    so that a server treats every read as a miss of the page cache."""
+    parent = tempfile.gettempdir()
+    if subprocess.check_output(["stat", "--file-system", "--format=%T", parent]) == b"tmpfs\n":
+        parent = "/var/tmp"
+    with tempfile.TemporaryDirectory(prefix="cordwood-", dir=parent) as path:
         yield pathlib.Path(path)
 
 
