@@ -112,10 +112,10 @@ def overload(setup: Setup, case: Case, subject: str) -> Figures:
     peak, is_saturated = 0.0, False
     for step in range(OVERLOAD_STEPS):
         rate = throughput(step)
-        # While the throughput still rises, the step before was not the peak. It can rise until
-        # the last step, since batches grow with the clients' queues.
-        if is_saturated and (rate <= peak or step == OVERLOAD_STEPS - 1):
+        # While the throughput still rises, the step before was not the peak.
+        if is_saturated and rate <= peak:
             return {"saturating_records_per_second": offered(step - 1),
                     "peak_records_per_second": peak, "records_per_second": rate}
         peak, is_saturated = max(peak, rate), rate < SATURATED_SHARE * offered(step)
-    raise TrialFailed(f"{offered(OVERLOAD_STEPS - 1):,} records a second did not saturate it")
+    raise TrialFailed(f"no peak up to {offered(OVERLOAD_STEPS - 1):,} offered records a second; "
+                      f"the best step reached {peak:,.0f}")
