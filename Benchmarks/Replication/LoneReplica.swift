@@ -14,6 +14,8 @@ final class LoneReplica {
     init(_ directory: String, on fileSystem: any FileSystem) throws {
         var log = LogSettings()
         log.segmentSizeMax = 1 << 30
+        // A checkpoint needs a sync, which a server runs on another thread and the bare log omits.
+        log.checkpointInterval = 1 << 30
         let id = ReplicaID(node: 1, life: 1)
         var settings = ReplicaSettings(
             id: id, group: GroupID(high: 1, low: 1, partition: 0),
