@@ -62,11 +62,11 @@ class Run:
         self.workload.start()
         self.say("clients are under way")
 
-    def disturb(self, planned, seconds):
-        """Carries out faults until the run has taken this time."""
+    def disturb(self, planned, seconds, count_min):
+        """Carries out faults until the run has taken this time, but at least `count_min`."""
         end = self.began + seconds
-        for fault in planned:
-            if time.monotonic() + fault.seconds > end or self.found():
+        for count, fault in enumerate(planned):
+            if (count >= count_min and time.monotonic() + fault.seconds > end) or self.found():
                 break
             self.cluster.remove_drained()
             fault = faults.choose(self.cluster, fault)
@@ -139,7 +139,7 @@ def parse():
                                 "and use this group protocol (mixed)")
     workloads.add_argument("--all-features", action="store_true",
                            help="all of these clients, and tiering, a mirror, validated schemas, tokens, "
-                                "a memory limit and rollbacks")
+                                "a memory limit and rollbacks; runs until each kind of fault has occurred")
     parser.add_argument("--shares", action="store_true", help="add a share group with dead letters")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="keep the servers' files there, even if nothing is wrong")
@@ -193,7 +193,7 @@ def main():
         try:
             run.start()
             run.disturb(faults.plan(arguments.seed, arguments.minutes, arguments.kinds),
-                        arguments.minutes * 60)
+                        arguments.minutes * 60, len(arguments.kinds) if arguments.all_features else 0)
             run.finish()
             # After a violation the servers are still needed, for their status.
             if not run.found():

@@ -5,15 +5,18 @@ import json
 import pathlib
 import sys
 import types
+import unittest.mock
 
 import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "Interop"), str(HERE.parent / "PowerCut")]
 
+import faults  # noqa: E402
 from footprint import LIMIT, Gauge  # noqa: E402
 from load import value  # noqa: E402
 from mirroring import check_copy  # noqa: E402
+from run import Run  # noqa: E402
 from schemas import framed, record  # noqa: E402
 from tiering import check_remote, check_sample  # noqa: E402
 from validation import check_ids, check_stored  # noqa: E402
@@ -89,3 +92,14 @@ def test_memory_above_the_limit_is_found():
     assert not gauge.violations
     gauge.note("server", LIMIT + 1)
     assert gauge.violations
+
+
+def test_each_kind_of_fault_occurs_even_if_the_time_is_over(monkeypatch):
+    kinds = []
+    monkeypatch.setattr(faults, "choose", lambda _, fault: fault)
+    monkeypatch.setattr(faults, "carry_out", lambda _, fault: kinds.append(fault.kind))
+    monkeypatch.setattr("time.sleep", lambda _: None)
+    run = Run(unittest.mock.MagicMock(), unittest.mock.MagicMock())
+    run.cluster.ended.return_value = []
+    run.disturb(faults.plan(1, 60, faults.KINDS), seconds=0, count_min=len(faults.KINDS))
+    assert sorted(kinds) == sorted(faults.KINDS)

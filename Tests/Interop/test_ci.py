@@ -226,6 +226,16 @@ def test_the_stage_of_mirrors_passes_only_with_kafka(ci, tmp_path):
     assert status == 0 and "test_mirror" in calls[-1] and "mirrors" in passes.read_text()
 
 
+@pytest.mark.parametrize("output, is_recorded", [
+    ("chaos: skipped: not root", False), ("chaos: no power cuts: no loop device", False),
+    ("all is compared", True)])
+def test_chaos_without_its_faults_is_no_pass(ci, tmp_path, output, is_recorded):
+    passes = write_passes(ci, tmp_path, "abc", features=None)
+    (tmp_path / "scripts/chaos").write_text(f"#!/bin/bash\necho '{output}'")
+    assert ci("soak features")[0] == 0
+    assert ("features" in passes.read_text()) == is_recorded
+
+
 def test_a_soak_keeps_the_logs_of_other_stages(ci, tmp_path):
     ci("soak model", FAIL="^check-model")
     assert ci("soak repairs")[0] == 0
