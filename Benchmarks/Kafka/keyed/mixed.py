@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import dataclasses
+import itertools
 import os
 import pathlib
 import threading
@@ -18,8 +19,8 @@ from .trial import Servers, Setup
 
 HISTORY = "history"
 HISTORY_RECORDS = 500_000
-# The steps of an overload: the first rate, the factor to the next, and their largest number.
-OVERLOAD_RATE, OVERLOAD_FACTOR, OVERLOAD_STEPS = 2000, 1.5, 14
+# The offered records per second of an overload.
+OVERLOAD_RATES = [round(2000 * 1.5 ** step) for step in range(14)]
 # A server is saturated once it acknowledges less than this share of the offered records.
 SATURATED_SHARE = 0.9
 
@@ -101,21 +102,26 @@ def commits(setup: Setup, case: Case, subject: str) -> Figures:
 
 
 def overload(setup: Setup, case: Case, subject: str) -> Figures:
-    """Raises the rate step by step, until the throughput of a saturated server stops rising."""
-    def throughput(step: int) -> float:
-        paced = dataclasses.replace(case, rate=offered(step))
-        return trial.measure(setup, paced, subject)["records_per_second"]
+    """Measures the throughput at each offered rate of the sweep."""
+    throughputs = {}
+    for rate in OVERLOAD_RATES:
+        figures = trial.measure(setup, dataclasses.replace(case, rate=rate), subject)
+        throughputs[rate] = figures["records_per_second"]
+    return worst_step(throughputs)
 
-    def offered(step: int) -> int:
-        return round(OVERLOAD_RATE * OVERLOAD_FACTOR ** step)
 
-    peak, is_saturated = 0.0, False
-    for step in range(OVERLOAD_STEPS):
-        rate = throughput(step)
-        # While the throughput still rises, the step before was not the peak.
-        if is_saturated and rate <= peak:
-            return {"saturating_records_per_second": offered(step - 1),
-                    "peak_records_per_second": peak, "records_per_second": rate}
-        peak, is_saturated = max(peak, rate), rate < SATURATED_SHARE * offered(step)
-    raise TrialFailed(f"no peak up to {offered(OVERLOAD_STEPS - 1):,} offered records a second; "
-                      f"the best step reached {peak:,.0f}")
+def worst_step(throughputs: dict[int, float]) -> Figures:
+    """The step beyond a saturating rate that keeps the least of the peak throughput so far.
+
+    The first saturating rate does not give the peak: batches grow with the clients' queues, so the
+    throughput can dip and then rise until those queues are full.
+    """
+    steps, peak = [], 0.0
+    for rate, next_rate in itertools.pairwise(throughputs):
+        peak = max(peak, throughputs[rate])
+        if throughputs[rate] < SATURATED_SHARE * rate:
+            steps.append({"saturating_records_per_second": rate, "peak_records_per_second": peak,
+                          "records_per_second": throughputs[next_rate]})
+    if not steps:
+        raise TrialFailed(f"no rate below {max(throughputs):,} records a second saturated the server")
+    return min(steps, key=lambda step: step["records_per_second"] / step["peak_records_per_second"])

@@ -8,7 +8,7 @@ from .targets import Verdict
 LABELS = {
     "records_per_second": "records/s",
     "device_records_per_second": "the device alone, synced",
-    "peak_records_per_second": "records/s at the peak",
+    "peak_records_per_second": "records/s at the peak so far",
     "saturating_records_per_second": "saturated at an offered rate of",
     **{f"{way}_{mode}_records_per_second": f"{mode} {label}, records/s"
        for mode in ("produce", "consume")
