@@ -41,6 +41,22 @@ struct ReplicaDiskTests {
         #expect(hasFailed(harness, follower))
     }
 
+    @Test("a quiet leader that fails is replaced, even if its first messages are lost")
+    func failedQuietLeader() throws {
+        let harness = NodeHarness(3)
+        harness.settings.quietTicks = 2
+        try harness.startAll()
+        let first = try #require(harness.elect())
+        harness.run(ticks: 30)
+        try #require(harness.nodes.allSatisfy { $0?.awakeCount == 0 })
+        harness.drops = { _ in true }
+        harness.perform(.storageFailed, at: first)
+        harness.settle()
+        harness.drops = { _ in false }
+        harness.run(ticks: 80)
+        #expect(try #require(harness.leader) != first)
+    }
+
     @Test("a follower whose disk is full takes nothing, and catches up when there is room")
     func fullFollower() throws {
         let harness = NodeHarness(3)
