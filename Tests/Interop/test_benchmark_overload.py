@@ -18,14 +18,15 @@ def worst_step(throughputs):
 
 
 @pytest.mark.parametrize("throughputs, rate, peak, after", [
-    pytest.param({200: 200, 300: 260, 450: 250, 675: 500, 1000: 100}, 675, 500, 100, id="collapse after a dip"),
+    pytest.param({200: 200, 300: 260, 450: 250, 675: 500, 1000: 100}, 675, 500, 100, id="collapse"),
     pytest.param({200: 200, 300: 260, 450: 130, 675: 500, 1000: 490}, 300, 260, 130, id="dip"),
-    pytest.param({200: 200, 300: 260, 450: 240, 675: 220, 1000: 200}, 675, 260, 200, id="slow decline"),
+    pytest.param({200: 200, 300: 260, 450: 240, 675: 220, 1000: 200}, 675, 260, 200, id="decline"),
     pytest.param({200: 200, 300: 260, 450: 390, 675: 400, 1000: 600}, 450, 390, 400, id="no loss"),
 ])
 def test_every_saturating_rate_is_judged(throughputs, rate, peak, after):
     assert json.loads(worst_step(throughputs).stdout) == {
-        "saturating_records_per_second": rate, "peak_records_per_second": peak, "records_per_second": after}
+        "saturating_records_per_second": rate, "peak_records_per_second": peak,
+        "records_per_second": after}
 
 
 def test_a_sweep_without_a_step_beyond_saturation_fails():

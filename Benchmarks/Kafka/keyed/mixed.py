@@ -123,5 +123,5 @@ def worst_step(throughputs: dict[int, float]) -> Figures:
             steps.append({"saturating_records_per_second": rate, "peak_records_per_second": peak,
                           "records_per_second": throughputs[next_rate]})
     if not steps:
-        raise TrialFailed(f"no rate below {max(throughputs):,} records a second saturated the server")
+        raise TrialFailed(f"no rate below {max(throughputs):,} records/s saturated the server")
     return min(steps, key=lambda step: step["records_per_second"] / step["peak_records_per_second"])
