@@ -90,8 +90,9 @@ public protocol File: AnyObject, Sendable {
 
     /// Makes everything written to the file durable, including its length (`fdatasync`).
     ///
-    /// After an error, nothing written since the last success counts as durable, even if a later
-    /// call succeeds.
+    /// After an error, nothing written since the last success counts as durable, and each later or
+    /// overlapping call on this object fails too. A log relies on that: it syncs from two threads,
+    /// and Linux reports a lost write only once. A sync of the file opened anew proves nothing.
     func sync() throws(FileError)
 
     /// Reads synced bytes from the device, bypassing the page cache; `nil` if that fails, or if the file

@@ -24,8 +24,12 @@ public struct FaultPlan: Sendable, Equatable {
     /// volumes).
     public var syncLacksRoom = false
     /// Whether a failed sync marks the written pages as clean, as Linux does: they stay readable
-    /// and later syncs succeed, but a power failure loses them.
+    /// and syncs of the file opened anew succeed, but a power failure loses them.
     public var failedSyncDropsWrites = true
+    /// Whether an open file repeats the error of a failed sync, as ``File/sync()`` requires.
+    ///
+    /// Turn it off to show that a caller stops at the first error by itself.
+    package var failedSyncRepeats = true
     /// Whether sectors added since the last successful sync are lost permanently after a failed
     /// one.
     ///

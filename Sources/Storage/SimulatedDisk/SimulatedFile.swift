@@ -10,6 +10,8 @@ final class SimulatedFile: File {
     let mode: OpenMode
     let generation: Int
     private let system: SimulatedFileSystem
+    /// The error of a failed sync, which all later ones repeat.
+    private let syncFailure = Mutex<FileError?>(nil)
 
     init(_ path: String, _ mode: OpenMode, _ system: SimulatedFileSystem) throws(FileError) {
         self.path = path
@@ -74,7 +76,15 @@ final class SimulatedFile: File {
     }
 
     func sync() throws(FileError) {
-        try system.state.withLock { state throws(FileError) in try state.sync(self) }
+        try system.state.withLock { state throws(FileError) in
+            if let failure = syncFailure.withLock({ $0 }) { throw failure }
+            do throws(FileError) {
+                try state.sync(self)
+            } catch {
+                if state.plan.failedSyncRepeats { syncFailure.withLock { $0 = error } }
+                throw error
+            }
+        }
     }
 }
 

@@ -130,7 +130,7 @@ struct SimulatedFaultTests {
         withExtendedLifetime(second) {}
     }
 
-    @Test("drops the writes of a failed sync although a later one succeeds")
+    @Test("drops the writes of a failed sync although one of the file opened anew succeeds")
     func dropsWrites() throws {
         let disk = try makeDisk()
         let file = try disk.open("/d/a", .create)
@@ -142,7 +142,8 @@ struct SimulatedFaultTests {
         disk.faults = plan
         #expect(reason { try file.sync() } == .inputOutput)
         try file.write([2], at: 1)
-        try file.sync()
+        #expect(reason { try file.sync() } == .inputOutput, "an open file repeats its failure")
+        try disk.open("/d/a", .readWrite).sync()
         #expect(try file.read(2, at: 0) == [1, 2])
         disk.crash()
         #expect(disk.contents("/d/a") == [0, 2])

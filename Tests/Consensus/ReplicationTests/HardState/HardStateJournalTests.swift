@@ -148,6 +148,7 @@ struct HardStateJournalTests {
         let disk = try disk()
         let journal = try HardStateJournal(directory: "/store", on: disk)
         try journal.append([record(1, vote: 2)])
+        disk.faults.failedSyncRepeats = false
         disk.faults.sync = .onCall(1)
         let ticket = try #require(journal.beginSync())
         journal.endSync(ticket, ticket.run())

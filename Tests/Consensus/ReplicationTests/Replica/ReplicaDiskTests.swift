@@ -108,6 +108,7 @@ struct ReplicaDiskTests {
         let leader = try #require(harness.elect())
         let follower = (leader + 1) % 3
         harness.disks[follower].faults.pathPart = "/log/"
+        harness.disks[follower].faults.failedSyncRepeats = false
         harness.disks[follower].faults.sync = .onCall(1)
         harness.append("a", at: leader)
         harness.settle()
@@ -136,6 +137,7 @@ struct ReplicaDiskTests {
         harness.append("a", at: first)
         harness.run(ticks: 3)
         harness.disks[first].faults.pathPart = "/log/"
+        harness.disks[first].faults.failedSyncRepeats = false
         harness.disks[first].faults.sync = .onCall(1)
         harness.append("b", at: first)
         harness.settle()

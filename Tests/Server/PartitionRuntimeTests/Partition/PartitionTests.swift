@@ -185,6 +185,7 @@ struct PartitionTests {
         let disk = SimulatedFileSystem()
         try await withPartition(disk) { partition, _ in
             _ = try await partition.append(Samples.batch(0..<5))
+            disk.faults.failedSyncRepeats = false
             disk.faults.sync = .always
             await #expect(throws: Fault.self) {
                 try await partition.append(Samples.batch(5..<6))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import CommitLog
 
-/// Linux reports a failed write-back to only one sync of a descriptor; the next one succeeds.
+/// The log learns of a ticket's failure late, so it relies on a file repeating its failure.
 @Suite("Two overlapping syncs of a store, of which the first fails")
 struct OverlappingSyncTests {
     @Test("a ticket writes no checkpoint for the pages that the undoing of a write has lost")
@@ -26,10 +26,7 @@ struct OverlappingSyncTests {
         harness.log.endSync(ticket, ticket.run())
         #expect(harness.log.syncedIndex == .zero)
         harness.disk.crash()
-        let damages = try harness.reopened().log.recovery.damages
-        withKnownIssue("The log reports the loss of records that it never acknowledged.") {
-            #expect(damages.isEmpty)
-        }
+        #expect(try harness.reopened().log.recovery.damages.isEmpty)
     }
 
     @Test("a truncation does not count the pages that a ticket has lost as synced")
@@ -40,11 +37,10 @@ struct OverlappingSyncTests {
         harness.disk.faults.sync = .always
         let result = ticket.run()
         harness.disk.faults = FaultPlan()
-        // The truncation may fail, since its sync cannot succeed.
-        try? harness.log.truncate(after: harness.log.lastIndex.previous)
-        withKnownIssue("The kept entries count as synced.") {
-            #expect(harness.log.syncedIndex == .zero)
+        #expect(throws: LogError.self) {
+            try harness.log.truncate(after: harness.log.lastIndex.previous)
         }
+        #expect(harness.log.syncedIndex == .zero)
         harness.log.endSync(ticket, result)
         #expect(harness.log.failure != nil)
     }

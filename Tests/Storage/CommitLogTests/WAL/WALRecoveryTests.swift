@@ -249,7 +249,8 @@ struct WALRecoveryTests {
         try file.write(bytes, at: 0)
         disk.faults.sync = .onCall(1)
         #expect(throws: FileError.self) { try file.sync() }
-        #expect(file.secure([WrittenRange(bytes, at: 0)]))
+        let reopened = CachingDevice(base: try disk.open("/store", .readWrite))
+        #expect(reopened.secure([WrittenRange(bytes, at: 0)]))
         disk.crash()
         #expect(try disk.open("/store", .read).bytes(at: 0, count: 1024) == bytes)
     }
