@@ -52,7 +52,7 @@ extension AgentTests {
     }
 
     @Test(
-        "11: a node of ours pings for an agent: a nack about the dead, an ack about the living",
+        "11: a node of ours pings for an agent: a nack if its ping is lost, an ack if not",
         arguments: AgentBinary.all)
     func asAHelper(binary: AgentBinary) async throws {
         try await Rig.run(binary) { rig in
@@ -81,19 +81,29 @@ extension AgentTests {
                 }
                 return false
             }
-            // Only the helper can ping the first node; no member can ping the second.
-            filtered.lose { packet in
-                guard packet.direction == .incoming else { return false }
-                return packet.messages.contains { message in
-                    guard case .ping(let ping) = message else { return false }
-                    return packet.isStream || ping.source?.node == "asking"
+            func ignorePings(of senders: Set<String>) {
+                filtered.lose { packet in
+                    guard packet.direction == .incoming else { return false }
+                    return packet.messages.contains { message in
+                        guard case .ping(let ping) = message else { return false }
+                        return packet.isStream || senders.contains(ping.source?.node ?? "")
+                    }
                 }
             }
+            // An agent may learn of a dead member before it probes it. This one stays alive through
+            // the other agent, so it is probed until the helper has been asked.
+            ignorePings(of: ["asking", "helper"])
+            try await eventually("the helper sends a nack", within: .seconds(25), seen: sent.story)
+            {
+                sent["nack to \(asking.endpoint)"] > 0
+            }
+            // Now only the helper can ping that node for the agent.
+            ignorePings(of: ["asking"])
             dead.freeze()
-            try await eventually(
-                "the helper answers both ways", within: .seconds(25), seen: sent.story
-            ) {
-                sent["nack to \(asking.endpoint)"] > 0 && sent["ack to \(asking.endpoint)"] > 0
+            let acks = sent["ack to \(asking.endpoint)"]
+            try await eventually("the helper sends an ack", within: .seconds(25), seen: sent.story)
+            {
+                sent["ack to \(asking.endpoint)"] > acks
             }
             try await wait(
                 until: [asking, helper], see: "dead", as: "failed", within: .seconds(30))
