@@ -235,9 +235,9 @@ extension ErrorCode {
             )
         case .unsupportedFormat:
             (
-                "A file was written by a newer version.",
-                "The server was downgraded, or the directory copied from a newer one.",
-                "Run the newer version."
+                "A file was written by a newer version, or a mirror's source lacks a request.",
+                "The server was downgraded, the directory copied from a newer one, or the source is too old.",
+                "Run the newer version; for a mirror, upgrade its source."
             )
         case .shuttingDown:
             (
