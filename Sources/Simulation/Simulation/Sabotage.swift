@@ -11,7 +11,7 @@ public enum Sabotage: String, Sendable, CaseIterable {
     case skipsSync
     /// Syncs of directories do nothing.
     case skipsDirectorySync
-    /// A failed sync is retried, and the second result is trusted.
+    /// A failed sync is retried on the file opened anew, and the second result is trusted.
     case retriesSync
     /// Some writes change one byte.
     case writesWrongByte
@@ -42,16 +42,18 @@ final class SabotagedFileSystem: ForwardingFileSystem {
     }
 
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File {
-        SabotagedFile(try base.open(path, mode), sabotage)
+        SabotagedFile(try base.open(path, mode), on: base, sabotage)
     }
 }
 
 private final class SabotagedFile: ForwardingFile {
     let base: any File
+    private let fileSystem: any FileSystem
     private let sabotage: Sabotage
 
-    init(_ base: any File, _ sabotage: Sabotage) {
+    init(_ base: any File, on fileSystem: any FileSystem, _ sabotage: Sabotage) {
         self.base = base
+        self.fileSystem = fileSystem
         self.sabotage = sabotage
     }
 
@@ -80,7 +82,11 @@ private final class SabotagedFile: ForwardingFile {
         switch sabotage {
         case .skipsSync: return
         case .retriesSync:
-            do throws(FileError) { try base.sync() } catch { try base.sync() }
+            do throws(FileError) {
+                try base.sync()
+            } catch {
+                try fileSystem.open(path, .readWrite).sync()
+            }
         default: try base.sync()
         }
     }
