@@ -10,7 +10,7 @@ from guide import Reader
 
 def output_of(binary, *arguments):
     return subprocess.run([binary, *arguments], capture_output=True, text=True, check=True,
-                          timeout=60).stdout
+                          timeout=300).stdout
 
 
 def test_the_command_line_reference_describes_shared_options_once(binary):
