@@ -7,7 +7,7 @@ internal import GroupCore
 final class ClassicProtocolMember {
     private let session: MemberSession
     private var generation: Int32 = -1
-    /// The partitions that existed at the last join; a change makes the member join again.
+    /// The partitions at the member's last join or assignment; a change makes it join again.
     private var known: [GroupPartition] = []
 
     init(_ session: MemberSession) { self.session = session }
@@ -35,6 +35,7 @@ final class ClassicProtocolMember {
     }
 
     private func sync(assigningTo members: [String]) {
+        if !members.isEmpty { known = state.groupPartitions(of: session.topics) }
         let assignments = members.enumerated().map { index, member in
             let bytes = encodeTopics { name in
                 let count = state.topic(name)?.partitionCount ?? 0
