@@ -144,6 +144,22 @@ def test_a_copy_with_the_same_settings_is_stopped_beside_its_living_server(three
     wait_until_whole(first, 3)
 
 
+def test_a_restart_outlasts_the_connections_that_a_power_cut_left_open(three, others):
+    first, dead = three.servers[1], three.servers[3]
+    # Like a machine without power, a paused process neither answers nor closes its connections.
+    restarted = copy_of(dead)
+    dead.process.send_signal(signal.SIGSTOP)
+    others.append(restarted)
+    restarted.start()
+    eventually(lambda: not restarted.is_running()
+               or all(f"connected to server {number}" in restarted.log() for number in (1, 2)),
+               2 * SECONDS, "the verdict of the others")
+    assert restarted.is_running(), restarted.log()
+    succeed(restarted, "produce", "orders", stdin="after\n")
+    wait_until_whole(first, 3)
+    assert values(restarted, "orders") == ["before", "after"]
+
+
 def test_a_server_at_a_new_address_needs_no_gossip_to_return(three):
     first, moved = three.servers[1], three.servers[3]
     moved.crash()

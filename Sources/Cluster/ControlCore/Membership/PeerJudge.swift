@@ -56,7 +56,9 @@ package struct PeerJudge: Sendable {
 
     /// The time after which a member that is still connected has outlived a later start on its
     /// store: twice that in which the connections of a dead server close.
-    package static let overlapMax: Int64 = 10_000
+    ///
+    /// Those that it has opened stay longest, for three times `PeerSettings.silenceMax`.
+    package static let overlapMax: Int64 = 30_000
     /// The time for which a refused copy is reported.
     package static let reportAge: Int64 = 600_000
     /// The limit of copies that are remembered.

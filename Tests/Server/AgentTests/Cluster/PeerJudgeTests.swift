@@ -147,8 +147,9 @@ struct PeerJudgeTests {
         #expect(judge.judge(recorded) == nil)
         judge.closed(to: recorded)
         #expect(judge.dismissal(of: later) != nil)
-        #expect(judge.refusedCopies(at: 20_000).map(\.name) == ["a copy of server 1 at host-6"])
-        #expect(judge.refusedCopies(at: 20_000 + PeerJudge.reportAge).isEmpty)
+        let now = 2 * PeerJudge.overlapMax
+        #expect(judge.refusedCopies(at: now).map(\.name) == ["a copy of server 1 at host-6"])
+        #expect(judge.refusedCopies(at: now + PeerJudge.reportAge).isEmpty)
     }
 
     @Test("the recorded start takes its place back from a copy that connected first")
