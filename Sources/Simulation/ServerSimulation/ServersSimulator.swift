@@ -22,6 +22,8 @@ public struct ServersOptions: RunOptions {
     public var hasShares = false
     /// Whether syncs of stores often lack room, so that logs are reopened.
     package var hasShortages = false
+    /// Whether a power cut is noticed only when the keepalive of each connection times out.
+    package var waitsForKeepalive = false
     /// Whether the servers have a bucket, for tiering and restore points.
     package var hasBucket = false
     /// Whether the cluster mirrors a faulty source, and promotes its topics.

@@ -46,6 +46,9 @@ struct Servers: ParsableCommand {
     @Flag(help: "Often fail a store's sync for lack of room, so that its log is reopened.")
     var shortages = false
 
+    @Flag(help: "After a power cut, keep connections open until their keepalive times out.")
+    var keepalive = false
+
     @Flag(help: "Give the servers a faulty bucket, and restore the cluster from it.")
     var remote = false
 
@@ -79,8 +82,8 @@ extension Servers: SeededCommand {
         let flags = [
             ("--wal", wal == true), ("--no-wal", wal == false), ("--damage", damage),
             ("--compact", compact), ("--transactions", transactions), ("--groups", groups),
-            ("--shares", shares), ("--shortages", shortages), ("--remote", remote),
-            ("--mirror", mirror),
+            ("--shares", shares), ("--shortages", shortages), ("--keepalive", keepalive),
+            ("--remote", remote), ("--mirror", mirror),
         ]
         return arguments + flags.filter(\.1).map(\.0)
     }
@@ -96,6 +99,7 @@ extension Servers: SeededCommand {
         options.hasGroups = groups
         options.hasShares = shares
         options.hasShortages = shortages
+        options.waitsForKeepalive = keepalive
         options.hasBucket = remote
         options.hasMirror = mirror
         options.leftOut = seeds.leaveOut.numbers

@@ -40,8 +40,13 @@ final class PeerNetwork {
         var connection: Connection?
     }
 
+    /// Milliseconds after which each end of a connection notices its loss.
+    private typealias Delays = (dialer: ClosedRange<Int64>, acceptor: ClosedRange<Int64>)
+
     /// The share of the messages between replicas that is lost, as in a full queue.
     var lossPercent = 0
+    /// Whether the connections of a machine without power stay open as long as real ones.
+    var waitsForKeepalive = false
 
     private let machines: [Machine]
     private let timeline: Timeline
@@ -51,6 +56,8 @@ final class PeerNetwork {
 
     /// Milliseconds after which a server notices that the other end is silent.
     private static let silence: ClosedRange<Int64> = 500...3000
+    /// The same for real connections, which wait longer at the end that has accepted them.
+    private static let keepalive: Delays = (5000...6000, 15_000...16_000)
 
     init(_ machines: [Machine], _ timeline: Timeline, latency: Int64, random: SplitMix64) {
         self.machines = machines
@@ -140,19 +147,25 @@ final class PeerNetwork {
     }
 
     private func close(_ place: Int, noticedAfter delay: ClosedRange<Int64>) {
+        close(place, noticedAfter: (delay, delay))
+    }
+
+    private func close(_ place: Int, noticedAfter delays: Delays) {
         guard let connection = paths[place].connection else { return }
         paths[place].connection = nil
         connection.isBroken = true
         for end in [connection.first, connection.second] {
+            let delay = end === connection.first ? delays.dialer : delays.acceptor
             end.after(random.time(delay)) { end.peers.close(connection) }
         }
     }
 
     /// Closes the connections of a process that has ended.
     func noteEnd(of process: ServerProcess, isSilent: Bool) {
+        let delay = isSilent ? Self.silence : 0...latency
+        let delays = isSilent && waitsForKeepalive ? Self.keepalive : (delay, delay)
         for other in machines where other !== process.machine {
-            close(
-                place(process.machine, other), noticedAfter: isSilent ? Self.silence : 0...latency)
+            close(place(process.machine, other), noticedAfter: delays)
         }
     }
 

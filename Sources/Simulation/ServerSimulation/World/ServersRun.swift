@@ -24,6 +24,7 @@ struct ServersRun {
         var random = SplitMix64(seed: seed)
         let plan = ServersPlan(&random, options)
         world = World(plan, timeline: Timeline(options), random: random.fork())
+        world.network.waitsForKeepalive = options.waitsForKeepalive
         cluster = ClusterOperator(in: world)
     }
 

@@ -2,6 +2,7 @@
 
 import BrokerRuntime
 import ClusterCore
+import Peers
 import Testing
 
 @testable import Agent
@@ -117,6 +118,16 @@ struct PeerJudgeTests {
     }
     private var later: PeerJudge.Peer {
         server(1, store: 10, incarnation: 6, mark: 6, lineage: [5])
+    }
+
+    @Test("a later start is not told to stop while the connections of a dead server can be open")
+    func restartAfterPowerCut() {
+        var judge = knowing
+        judge.opened(to: recorded)
+        // An accepted connection waits three times the limit, and is checked five times within it.
+        let open = PeerSettings().silenceMax * 3.2
+        #expect(judge.judge(later, at: 0)?.isFinal == false)
+        #expect(judge.judge(later, at: Int64(open / .milliseconds(1)))?.isFinal == false)
     }
 
     @Test("a later start waits until all connections of the earlier one have closed")
