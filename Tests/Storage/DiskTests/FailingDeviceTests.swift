@@ -3,6 +3,7 @@
 import Disk
 import Foundation
 import PosixDisk
+import Synchronization
 import Testing
 
 /// An ext4 volume that is larger than its device: writes beyond the device succeed, and fail at the
@@ -32,9 +33,10 @@ private final class OvercommittedDisk {
     }
 
     deinit {
-        _ = Self.run("umount", path)
+        // A thread that is ending, or a process that another test starts, may have a file open.
+        _ = Self.run("umount", "--lazy", path)
         if !device.isEmpty { _ = Self.run("losetup", "--detach", device) }
-        _ = Self.run("umount", root + "/memory")
+        _ = Self.run("umount", "--lazy", root + "/memory")
         rmdir(root + "/memory")
         rmdir(path)
         rmdir(root)
@@ -62,11 +64,29 @@ private final class OvercommittedDisk {
     }
 }
 
-@Suite("A sync of the whole file system")
+@Suite(
+    "A device that fails writes",
+    .enabled(if: OvercommittedDisk.isPossible, "needs root, a loop device and mkfs.ext4"))
 struct FailingDeviceTests {
-    @Test(
-        "that fails for one file leaves the others to their own syncs, and that one too",
-        .enabled(if: OvercommittedDisk.isPossible, "needs root, a loop device and mkfs.ext4"))
+    @Test("fails all overlapping syncs of a file, although the kernel reports to only one")
+    func overlappingSyncs() throws {
+        let disk = try #require(OvercommittedDisk())
+        let file = try PosixFileSystem(descriptorLimit: 1).open(disk.path + "/failing", .create)
+        let piece = [UInt8](repeating: 7, count: 1 << 20)
+        for number in 0..<32 { try file.write(piece, at: UInt64(number) << 20) }
+        let ended = DispatchSemaphore(value: 0)
+        let successes = Mutex(0)
+        for _ in 0..<8 {
+            Thread.detachNewThread {
+                if (try? file.sync()) != nil { successes.withLock { $0 += 1 } }
+                ended.signal()
+            }
+        }
+        for _ in 0..<8 { ended.wait() }
+        #expect(successes.withLock { $0 } == 0)
+    }
+
+    @Test("leaves each file to its own sync after a failed sync of the whole file system")
     func leavesFilesToThemselves() throws {
         let disk = try #require(OvercommittedDisk())
         let system = PosixFileSystem(descriptorLimit: 1)
