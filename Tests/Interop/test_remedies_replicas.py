@@ -7,12 +7,13 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 
 import pytest
 from confluent_kafka import Producer
 
 from clients import Client, clusters
-from damage import Log, Replica
+from damage import METADATA_LOG, Log, Replica
 from repairs import CLIENT, LARGE, SEGMENT_SIZE, soak_only
 from server import eventually
 from test_disk import make_volume  # noqa: F401
@@ -118,6 +119,19 @@ def test_a_disk_that_keeps_failing_is_replaced(site):
     assert is_complete()
 
 
+def wait_for_the_last_metadata(servers):
+    """A healthy cluster still records that its groups' logs have moved, and its topic defaults."""
+    def ends():
+        return {Replica(METADATA_LOG.folder(server.data)).last_entry_index for server in servers}
+
+    def is_complete():
+        before = ends()
+        # The controller's slowest task recurs after 5 s.
+        time.sleep(8)
+        return len(before) == 1 and ends() == before
+    eventually(is_complete, SECONDS, "the end of the metadata log")
+
+
 def diverge(site, count, knows_later_term):
     """Gives the third server a log with some records, while the cluster has one of 16 other ones.
 
@@ -131,6 +145,7 @@ def diverge(site, count, knows_later_term):
 
     # The metadata log ends at the backup: no server restarts, no producer gets an id.
     site.wait_until_solved()
+    wait_for_the_last_metadata(servers)
     for server in servers:
         server.process.send_signal(signal.SIGSTOP)
     for server in servers:
