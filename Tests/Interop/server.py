@@ -42,9 +42,11 @@ class Server:
         self.directory.mkdir(parents=True, exist_ok=True)
         self.starts += 1
         self.log_path = self.directory / f"server-{self.starts}.log"
+        # Earlier releases would refuse the registry's setting, which only `dev` needs.
         settings = {"data_dir": self.data, "listen.grpc.address": "127.0.0.1:0",
                     "listen.kafka.address": "127.0.0.1:0", "gossip.bind": "127.0.0.1:0",
-                    "listen.admin.address": "127.0.0.1:0", **self.settings}
+                    "listen.admin.address": "127.0.0.1:0", "listen.schemas.address": None,
+                    **self.settings}
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
                 [*self._wrapper(), self.binary, "serve"], stdout=log, stderr=subprocess.STDOUT,
@@ -153,14 +155,15 @@ class Server:
 
 
 def environment(settings):
-    """The environment of this process, with settings in place of its own.
+    """The environment of this process, with settings in place of its own; `None` leaves one out.
 
     Servers have no HTTP port unless a test asks for one: they would all want the same."""
     settings = {"listen.admin.address": "none", "listen.schemas.address": "none", **settings}
     variables = {name: value for name, value in os.environ.items()
                  if not name.startswith("CORDWOOD_")}
     for key, value in settings.items():
-        variables["CORDWOOD_" + key.upper().replace(".", "_")] = str(value)
+        if value is not None:
+            variables["CORDWOOD_" + key.upper().replace(".", "_")] = str(value)
     return variables
 
 
