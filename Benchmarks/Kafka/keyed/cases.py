@@ -23,6 +23,8 @@ SECONDS = {"latency": (20, 15), "speed": (10, 10), "long": (20, 600), "restart":
            "tls": (2, 5)}
 UNPACED = ("speed", "catch-up", "commits", "tls")
 LONG_WINDOWS = 10
+# The offered records per second of an overload.
+OVERLOAD_RATES = [round(2000 * 1.5 ** step) for step in range(14)]
 
 
 @dataclasses.dataclass(frozen=True)

@@ -12,15 +12,13 @@ import time
 import load
 
 from . import trial
-from .cases import RECORD_BYTES, Case
+from .cases import OVERLOAD_RATES, RECORD_BYTES, Case
 from .clients import TrialFailed
 from .results import Figures
 from .trial import Servers, Setup
 
 HISTORY = "history"
 HISTORY_RECORDS = 500_000
-# The offered records per second of an overload.
-OVERLOAD_RATES = [round(2000 * 1.5 ** step) for step in range(14)]
 # A server is saturated once it acknowledges less than this share of the offered records.
 SATURATED_SHARE = 0.9
 
@@ -107,7 +105,8 @@ def overload(setup: Setup, case: Case, subject: str) -> Figures:
     for rate in OVERLOAD_RATES:
         figures = trial.measure(setup, dataclasses.replace(case, rate=rate), subject)
         throughputs[rate] = figures["records_per_second"]
-    return worst_step(throughputs)
+    return worst_step(throughputs) | {
+        f"at_{rate}_records_per_second": throughput for rate, throughput in throughputs.items()}
 
 
 def worst_step(throughputs: dict[int, float]) -> Figures:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prints results and verdicts as text."""
 
-from .cases import LONG_WINDOWS, OTHER
+from .cases import LONG_WINDOWS, OTHER, OVERLOAD_RATES
 from .results import Result, Run
 from .targets import Verdict
 
@@ -10,6 +10,8 @@ LABELS = {
     "device_records_per_second": "the device alone, synced",
     "peak_records_per_second": "records/s at the peak so far",
     "saturating_records_per_second": "saturated at an offered rate of",
+    **{f"at_{rate}_records_per_second": f"records/s with {rate:,} offered"
+       for rate in OVERLOAD_RATES},
     **{f"{way}_{mode}_records_per_second": f"{mode} {label}, records/s"
        for mode in ("produce", "consume")
        for way, label in (("plain", "in plaintext"), ("tls", "with TLS"))},
