@@ -46,6 +46,7 @@ class History:
         self.reads = []  # (record, moment, name of the reading transaction or None)
         self.commit_moments = []
         self.errors = collections.Counter()
+        self.error_texts = {}  # name -> the client's last message
 
     def add(self, event, name, moment, *details):
         """Adds an event of the transaction with this name, as a worker's journal has it."""
@@ -65,6 +66,7 @@ class History:
         else:
             assert event == "error", event
             self.errors[details[0]] += 1
+            self.error_texts[details[0]] = details[1]
 
 
 def check(history, final):

@@ -296,8 +296,9 @@ class TransactionalWorkload:
 
     def summary(self):
         outcomes = collections.Counter(one.outcome for one in self.history.transactions.values())
+        texts = "".join(f"  {name}: {text}\n" for name, text in self.history.error_texts.items())
         return (f"faults of workers: {listed(self.workers.faults)}\n"
-                f"errors of workers: {listed(self.history.errors)}\n"
+                f"errors of workers: {listed(self.history.errors)}\n{texts}"
                 f"transactions: {listed(outcomes)}; none is torn or still open\n"
                 f"each of {self.feeder.sent} inputs is in the output once")
 

@@ -94,7 +94,7 @@ class Worker:
         self.consumer.close()
 
     def note_error(self, error):
-        self.note("error", error.args[0].name())
+        self.note("error", error.args[0].name(), error.args[0].str())
 
     def revoked(self, _consumer, places):
         """The next owner resumes at the group's offsets, so it reads these records again."""
