@@ -8,7 +8,7 @@ public struct LogServiceSettings: Sendable {
     ///
     /// Called for each request, since the port may be known only once the server listens.
     public var advertisedAddress: @Sendable () -> String = { "" }
-    /// Whether calls without a certificate or a password are refused, except those for health.
+    /// Whether calls without a certificate, password or token are refused, except those for health.
     public var requiresAuthentication = false
     /// The limit for unanswered records or batches of one stream; above it reading pauses.
     public var windowCountMax = 16_384

@@ -3,9 +3,9 @@
 extension ServerReport.ClientPort {
     /// The remedy for a port that is weaker than the others.
     public static let remedy =
-        "Give its clients a certificate or a password, then set auth.required to true. The Kafka "
-        + "port also needs kafka.sasl.mechanisms or required client certificates, and a named "
-        + "listener the same in its own settings."
+        "Give its clients a certificate, a password or a token, then set auth.required to true. "
+        + "The Kafka port also needs kafka.sasl.mechanisms or required client certificates, and a "
+        + "named listener the same in its own settings."
 
     /// The names of the ports that accept unauthenticated clients although another port does not.
     ///

@@ -102,9 +102,10 @@ enum TopicSettingValues: Sendable {
     }
 
     private func bounds(_ range: ClosedRange<Int64>) -> String {
-        readable("\(max(0, range.lowerBound))")
+        let special = range.contains(-2) ? ", or -1, or -2" : range.contains(-1) ? ", or -1" : ""
+        return readable("\(max(0, range.lowerBound))")
             + (range.upperBound == .max ? " or more" : " to \(readable("\(range.upperBound)"))")
-            + (range.lowerBound < 0 ? ", or -1" : "")
+            + special
     }
 
     private static func plain(list text: String, of words: [String]) -> String? {

@@ -49,8 +49,7 @@ extension RequestHandlers {
         row.port = -1
         if type != Self.groupKey, type != Self.transactionKey {
             row.errorCode = .invalidRequest
-            row.errorMessage =
-                "only groups and transactions have a coordinator; share groups are not supported"
+            row.errorMessage = "only groups and transactions have a coordinator"
             note(Refusal(row.errorCode, row.errorMessage ?? ""), of: key, context)
             return row
         }
