@@ -94,3 +94,14 @@ package struct FramedData: Sendable {
         }
     }
 }
+
+/// A key or a value as JSON, or the reason why it stays bytes.
+package struct DecodedData: Sendable {
+    package var tag: SchemaTag
+    package var json: [UInt8]?
+    package var error: String?
+
+    package init(tag: SchemaTag, json: [UInt8]? = nil, error: String? = nil) {
+        (self.tag, self.json, self.error) = (tag, json, error)
+    }
+}

@@ -7,13 +7,6 @@ internal import Schemas
 
 /// Decodes the keys and values that name a schema of the registry.
 struct RecordDecoder: Sendable {
-    /// A key or a value as JSON, or the reason why it stays bytes.
-    struct Decoded {
-        var tag: SchemaTag
-        var json: [UInt8]?
-        var error: String?
-    }
-
     private enum Lookup {
         case found(Schema)
         case failed(String)
@@ -55,18 +48,18 @@ struct RecordDecoder: Sendable {
     }
 
     /// Decodes a side of a prepared record; `nil` if it names no schema, or if none is registered.
-    func decode(_ side: SchemaTag.Side, of record: Record) -> Decoded? {
+    func decode(_ side: SchemaTag.Side, of record: Record) -> DecodedData? {
         guard lastID != 0, let data = FramedData(side, of: record) else { return nil }
         switch schemas[data.tag] {
         case .found(let schema):
             do {
-                return Decoded(tag: data.tag, json: try schema.decode(data))
+                return DecodedData(tag: data.tag, json: try schema.decode(data))
             } catch {
-                return Decoded(tag: data.tag, error: error.description)
+                return DecodedData(tag: data.tag, error: error.description)
             }
-        case .failed(let reason): return Decoded(tag: data.tag, error: reason)
+        case .failed(let reason): return DecodedData(tag: data.tag, error: reason)
         case nil:
-            return Decoded(
+            return DecodedData(
                 tag: data.tag,
                 error: lastID == nil || canExist(data.tag)
                     ? failure : "Schema \(data.tag) not found")

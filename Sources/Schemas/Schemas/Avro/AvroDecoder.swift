@@ -126,6 +126,7 @@ struct AvroDecoder {
         try take(size).reversed().reduce(0) { $0 << 8 | UInt64($1) }
     }
 
+    /// Unlike `Varint`, accepts padded encodings, which Avro allows.
     private mutating func long() throws(SchemaError) -> Int64 {
         var (value, shift) = (UInt64(0), UInt64(0))
         while position < input.endIndex, shift < 64 {

@@ -6,13 +6,6 @@ package import Records
 internal import Registry
 internal import Schemas
 
-/// A key or a value as JSON, or the reason why it stays bytes.
-package struct DecodedData: Sendable {
-    package var tag: SchemaTag
-    package var json: [UInt8]?
-    package var error: String?
-}
-
 extension SchemaAccess {
     /// Decodes the keys and values of one response; `nil` for those that name no schema.
     ///
