@@ -78,6 +78,9 @@ def test_a_gap_behind_a_retriable_error_is_retriable_until_it_stays(cluster):
         server.command("cluster", "move", topic, "0", "--to", str(second), "--wait")
         eventually(lambda: append(other, topic, *producer, 4)[0] == OUT_OF_ORDER_SEQUENCE, 60,
                    "that another connection is told of the gap")
+        # Any number of requests can lie between two batches of a partition.
+        for _ in range(10):
+            wire.ask(list_offsets(topic, -1))
         codes = [append(wire, topic, *producer, 4)[0] for _ in range(5)]
         assert codes == 4 * [NOT_ENOUGH_REPLICAS] + [OUT_OF_ORDER_SEQUENCE]
         assert [append(wire, topic, *producer, at) for at in (2, 4)] == [(NONE, 2), (NONE, 4)]

@@ -94,8 +94,7 @@ final class ProduceCall: AppendReceiver {
             if case .failure(var fault) = result {
                 var row = state.response.responses[entry.topic].partitionResponses[entry.row]
                 if entry.part != nil { row.errorCode = code(inTransaction: fault) }
-                row.errorCode = retried.code(
-                    for: row.errorCode, of: entry.partition.name, inRequest: answer.id)
+                row.errorCode = retried.code(for: row.errorCode, of: entry.partition.name)
                 row.recordErrors = fault.refusedRecords.prefix(state.recordErrorsLeft).map {
                     .init($0)
                 }
@@ -141,8 +140,16 @@ final class ProduceCall: AppendReceiver {
         }
     }
 
-    /// Answers at the deadline: unanswered rows have timed out, but may still be appended.
-    func expire() { finish(isLast: true) { _ in } }
+    /// Answers at the deadline: unanswered rows have timed out, but may still be appended or refused.
+    func expire() {
+        finish(isLast: true) { state in
+            for entry in entries {
+                let code = state.response.responses[entry.topic].partitionResponses[entry.row]
+                    .errorCode
+                if code == .requestTimedOut { retried.code(for: code, of: entry.partition.name) }
+            }
+        }
+    }
 
     private func finishRow(_ change: (inout State) -> Void) {
         finish(isLast: false, change)
@@ -236,7 +243,7 @@ extension KafkaConnection {
                         if case .failure(let refusal) = transaction { refusal.code } else {
                             KafkaErrorCode(error)
                         }
-                    row.errorCode = retried.code(for: code, of: place, inRequest: answer.id)
+                    row.errorCode = retried.code(for: code, of: place)
                     row.errorMessage = error.message
                     refused.append(Refused(place: place, fault: error))
                 }

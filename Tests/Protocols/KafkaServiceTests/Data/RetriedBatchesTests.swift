@@ -9,13 +9,13 @@ struct RetriedBatchesTests {
     private let retried = RetriedBatches()
 
     private func gap(in partition: String) -> KafkaErrorCode {
-        retried.code(for: .outOfOrderSequenceNumber, of: partition, inRequest: 2)
+        retried.code(for: .outOfOrderSequenceNumber, of: partition)
     }
 
     @Test("only a retriable error of the same partition hides a gap")
     func samePartition() {
-        _ = retried.code(for: .notLeaderOrFollower, of: "a-0", inRequest: 1)
-        _ = retried.code(for: .messageTooLarge, of: "a-1", inRequest: 1)
+        retried.code(for: .notLeaderOrFollower, of: "a-0")
+        retried.code(for: .messageTooLarge, of: "a-1")
         #expect(gap(in: "a-0") == .notEnoughReplicas)
         #expect(gap(in: "a-1") == .outOfOrderSequenceNumber)
     }
@@ -24,7 +24,7 @@ struct RetriedBatchesTests {
     func bounded() {
         let names = (0..<1000).map { "unknown-\($0)" }
         for name in names {
-            _ = retried.code(for: .unknownTopicOrPartition, of: name, inRequest: 1)
+            retried.code(for: .unknownTopicOrPartition, of: name)
         }
         #expect(names.filter { gap(in: $0) == .notEnoughReplicas } == names.suffix(16))
     }

@@ -138,4 +138,25 @@ struct SlowDiskTests {
             }
         }
     }
+
+    @Test("a gap behind a batch that has timed out is retriable, since that one may yet be refused")
+    func gapBehindTimeout() async throws {
+        let disk = GatedDisk()
+        try await withListener(on: disk) { listener, broker in
+            _ = try await broker.createTopic(
+                "t", partitionCount: 1, settings: ["durability": "fsync"])
+            try await KafkaTestClient.connect(to: listener) { session in
+                func code(sequence: Int32, timeout: Int32) async throws -> KafkaErrorCode {
+                    var request = ProduceFetchTests.produce(
+                        "t", batch(["value"], producerID: 0, epoch: 0, sequence: sequence))
+                    request.timeoutMs = timeout
+                    let response: ProduceResponse = try await session.ask(.produce, 7, request)
+                    return try ProduceFetchTests.row(response).errorCode
+                }
+                let first = try await disk.syncs.holding { try await code(sequence: 0, timeout: 1) }
+                #expect(first == .requestTimedOut)
+                #expect(try await code(sequence: 2, timeout: 60_000) == .notEnoughReplicas)
+            }
+        }
+    }
 }
