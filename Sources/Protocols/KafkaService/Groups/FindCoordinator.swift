@@ -8,7 +8,7 @@ internal import KafkaProtocol
 
 /// FindCoordinator: returns the node that coordinates a group or a transactional id.
 ///
-/// Share groups have no coordinator. Their error is a fatal one, because clients retry "not available"
+/// Other key types have no coordinator. Their error is fatal, because clients retry "not available"
 /// for ever.
 extension RequestHandlers {
     /// The key type for groups.

@@ -34,7 +34,7 @@ struct MembershipTests {
     }
 
     @Test(
-        "FindCoordinator finds transactional ids, and refuses share groups for good",
+        "FindCoordinator finds transactional ids, and refuses other key types for good",
         arguments: [Int8(1), 2])
     func otherKeys(type: Int8) async throws {
         let fixture = try await GroupHandlersFixture()
@@ -50,7 +50,8 @@ struct MembershipTests {
             let message =
                 version < 4 ? response.errorMessage : response.coordinators[0].errorMessage
             #expect(code == (type == 1 ? .none : .invalidRequest))
-            #expect(message?.contains("share groups") == (type == 1 ? nil : true))
+            #expect(
+                message == (type == 1 ? nil : "only groups and transactions have a coordinator"))
         }
         await fixture.close()
     }
