@@ -200,7 +200,8 @@ def test_a_server_without_tls_gets_it_in_the_steps_of_the_guide(site, tmp_path):
 
 def test_a_weaker_port_requires_authentication(site, tmp_path):
     server = site.make({"kafka.sasl.mechanisms": "SCRAM-SHA-256"}).start()
-    site.expect("Give its clients a certificate, a password or a token, then set auth.required")
+    site.expect(
+        "Give its clients a certificate, a password or a token, then set auth.required to true.")
     password = tmp_path / "password"
     password.write_text("a password for this test\n")
     password.chmod(0o600)
