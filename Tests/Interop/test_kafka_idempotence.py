@@ -8,14 +8,16 @@ import confluent_kafka
 import pytest
 from kafka.protocol.producer import InitProducerIdRequest
 
+import clients
 from clients import Client
 from cluster import cluster  # noqa: F401
 from kafka_clients import AIOKAFKA, CONFLUENT, KAFKA_PYTHON, KCAT, Record, by_name
 from kafka_fixtures import make_topic, server, topic  # noqa: F401
 from kafka_wire import (
-    INVALID_PRODUCER_EPOCH, NONE, NOT_LEADER, OUT_OF_ORDER_SEQUENCE, Wire, batch, by_producer,
-    list_offsets, listed, produce, produced)
+    INVALID_PRODUCER_EPOCH, NONE, NOT_LEADER, OUT_OF_ORDER_SEQUENCE, UNKNOWN_TOPIC_OR_PARTITION,
+    Wire, batch, by_producer, list_offsets, listed, produce, produced)
 from server import eventually
+from transaction_proxy import PRODUCE, Proxy
 
 NOT_ENOUGH_REPLICAS = 19
 
@@ -81,9 +83,68 @@ def test_a_gap_behind_a_retriable_error_is_retriable_until_it_stays(cluster):
         # Any number of requests can lie between two batches of a partition.
         for _ in range(10):
             wire.ask(list_offsets(topic, -1))
-        codes = [append(wire, topic, *producer, 4)[0] for _ in range(5)]
+        # Four batches were in flight; then the producer goes back, but not far enough.
+        codes = [append(wire, topic, *producer, at)[0] for at in (4, 6, 8, 10, 4)]
         assert codes == 4 * [NOT_ENOUGH_REPLICAS] + [OUT_OF_ORDER_SEQUENCE]
         assert [append(wire, topic, *producer, at) for at in (2, 4)] == [(NONE, 2), (NONE, 4)]
+
+
+def test_a_new_producers_second_batch_does_not_overtake_its_first_at_a_new_leader(cluster):
+    """librdkafka takes the success of a batch for that of the earlier ones too."""
+    topic, values, reports = "overtaken", [b"0", b"1", b"2"], []
+    cluster.servers[1].command("topic", "create", topic, "--replicas", "1")
+    eventually(lambda: topic in cluster.metadata().topics, 60, "the topic")
+    leader = cluster.leader(topic)
+    server = cluster.servers[leader]
+
+    def move(target):
+        server.command("cluster", "move", topic, "0", "--to", str(target), "--wait")
+
+    def await_answer(code):
+        with Wire(server) as wire:
+            eventually(lambda: listed(wire.ask(list_offsets(topic, -1))).error_code == code, 60)
+
+    def move_away():
+        move(min(set(cluster.servers) - {leader}))
+        await_answer(NOT_LEADER)
+        proxy.before_next[PRODUCE] = move_back
+
+    def move_back():
+        move(leader)
+        await_answer(NONE)
+
+    with Proxy(cluster.servers.values()) as proxy:
+        proxy.before_next[PRODUCE] = move_away
+        producer = confluent_kafka.Producer({
+            "bootstrap.servers": proxy.kafka, "enable.idempotence": True, "batch.num.messages": 1,
+            "log_level": 0})
+        for value in values:
+            producer.produce(topic, value, on_delivery=lambda error, _: reports.append(error))
+        assert producer.flush(120) == 0
+        assert not proxy.before_next
+        producer.close()
+    assert reports == [None] * len(values)
+    assert [record.value for record in CONFLUENT.read(server, topic)] == values
+
+
+def test_no_batch_overtakes_a_first_one_for_a_topic_that_did_not_exist_yet(server, wire):
+    topic, producer = "late", producer_id(wire)
+    assert append(wire, topic, *producer, 0)[0] == UNKNOWN_TOPIC_OR_PARTITION
+    Client(server.channel()).create(topic)
+    assert append(wire, topic, *producer, 2)[0] == NOT_ENOUGH_REPLICAS
+    assert [append(wire, topic, *producer, at) for at in (0, 2)] == [(NONE, 0), (NONE, 2)]
+
+
+def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(server, topic):
+    client = Client(server.channel())
+    producer = client.producer_id()
+    first, second = (by_producer(batch([b"%d" % at]), producer, 0, at) for at in range(2))
+    corrupt = first[:-1] + bytes([first[-1] ^ 1])
+    requests = (clients.logs.ProduceStreamRequest(partition=clients.place(topic), encoded_batch=one)
+                for one in (corrupt, second, first, second))
+    answers = client.log.ProduceStream(requests, timeout=clients.SECONDS)
+    assert [answer.error.retryable for answer in answers] == [True, True, False, False]
+    assert client.read(topic) == [(0, b"0"), (1, b"1")]
 
 
 def test_an_old_epoch_is_refused_and_a_new_one_begins_at_0(wire, topic):

@@ -8,7 +8,7 @@ import threading
 
 from kafka_wire import SECONDS
 
-FETCH, OFFSET_FETCH, OFFSET_FOR_LEADER_EPOCH, END_TXN = 1, 9, 23, 26
+PRODUCE, FETCH, OFFSET_FETCH, OFFSET_FOR_LEADER_EPOCH, END_TXN = 0, 1, 9, 23, 26
 
 
 def frames(connection):
@@ -30,6 +30,7 @@ class Link:
         self.client, self.server = client, server
         self.request = None
         self.response = None
+        self.unanswered = None  # The correlation id whose response ends the connection instead.
         self.has_ended = threading.Event()
 
 
@@ -40,6 +41,7 @@ class Proxy:
         self.replacements = {b"transaction.version": b"transaction.unknown"} if hides_v2 else {}
         self.listeners, self.links, self.threads, self.end_versions = [], [], [], []
         self.drops_ends, self.delays, self.delayed = False, False, None
+        self.drops_produce_responses, self.dropped_count = False, 0
         self.before_next = {}  # API key -> function that the next such request waits for
         for server in servers:
             host, port = server.kafka.rsplit(":", 1)
@@ -108,6 +110,8 @@ class Proxy:
                 key, version = struct.unpack_from(">hh", frame, 4)
                 if function := self.before_next.pop(key, None):
                     function()
+                if key == PRODUCE and self.drops_produce_responses:
+                    link.unanswered = link.unanswered or frame[8:12]
                 if key == END_TXN:
                     self.end_versions.append(version)
                     if self.drops_ends:
@@ -123,6 +127,9 @@ class Proxy:
         for frame in frames(link.server):
             if link.request and frame[4:8] == link.request[8:12]:
                 link.response = frame
+                break
+            if frame[4:8] == link.unanswered:
+                self.dropped_count += 1
                 break
             for old, new in self.replacements.items():
                 frame = frame.replace(old, new)

@@ -53,7 +53,7 @@ final class KafkaConnection: ChannelDuplexHandler {
     private(set) var pace = ResponsePace()
     /// Whether a produce request that is only partly queued blocks the following requests.
     var isHeldByRequest = false
-    let retried = RetriedBatches()
+    let appends = AppendPipeline { KafkaErrorCode($0).repeatsBatch }
     private var readIsHeld = false
     /// The minimum rate at which a request must arrive.
     private static let bytesPerSecondMin = 32 << 10

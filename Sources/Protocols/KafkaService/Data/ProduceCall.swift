@@ -47,15 +47,15 @@ final class ProduceCall: AppendReceiver {
     private let wantsAnswer: Bool
     private let entries: [Entry]
     private let trace: TraceContext?
-    private let retried: RetriedBatches
+    private let pipeline: AppendPipeline
     private let state: Mutex<State>
 
     init(
         answer: Answer, version: Int16, wantsAnswer: Bool, response: ProduceResponse,
         entries: [Entry], refused: [KafkaConnection.Refused], trace: TraceContext?,
-        retried: RetriedBatches
+        pipeline: AppendPipeline
     ) {
-        self.retried = retried
+        self.pipeline = pipeline
         self.trace = trace
         self.answer = answer
         self.version = version
@@ -70,7 +70,7 @@ final class ProduceCall: AppendReceiver {
     /// - Returns: Whether all are queued. Otherwise a partition's queue is full, and `onRoom` is
     ///   called with the index to continue from once it has room.
     func queue(from first: Int, onRoom: @escaping @Sendable (Int) -> Void) -> Bool {
-        var group = AppendGroup()
+        var group = AppendGroup(in: pipeline)
         for place in first..<entries.count {
             let entry = entries[place]
             let (partition, size) = (entry.partition, entry.batch.count)
@@ -94,7 +94,6 @@ final class ProduceCall: AppendReceiver {
             if case .failure(var fault) = result {
                 var row = state.response.responses[entry.topic].partitionResponses[entry.row]
                 if entry.part != nil { row.errorCode = code(inTransaction: fault) }
-                row.errorCode = retried.code(for: row.errorCode, of: entry.partition.name)
                 row.recordErrors = fault.refusedRecords.prefix(state.recordErrorsLeft).map {
                     .init($0)
                 }
@@ -142,12 +141,8 @@ final class ProduceCall: AppendReceiver {
 
     /// Answers at the deadline: unanswered rows have timed out, but may still be appended or refused.
     func expire() {
-        finish(isLast: true) { state in
-            for entry in entries {
-                let code = state.response.responses[entry.topic].partitionResponses[entry.row]
-                    .errorCode
-                if code == .requestTimedOut { retried.code(for: code, of: entry.partition.name) }
-            }
+        finish(isLast: true) { _ in
+            pipeline.note(Fault(.deadlineExceeded, "the request has timed out"))
         }
     }
 
@@ -239,11 +234,11 @@ extension KafkaConnection {
                                 ? part : nil))
                 } catch {
                     let place = "\(topic.name)-\(item.index)"
-                    let code =
+                    appends.note(error)
+                    row.errorCode =
                         if case .failure(let refusal) = transaction { refusal.code } else {
                             KafkaErrorCode(error)
                         }
-                    row.errorCode = retried.code(for: code, of: place)
                     row.errorMessage = error.message
                     refused.append(Refused(place: place, fault: error))
                 }
@@ -257,7 +252,7 @@ extension KafkaConnection {
         response.throttleTimeMs = Int32(clamping: wait)
         let call = ProduceCall(
             answer: answer, version: version, wantsAnswer: request.acks != 0, response: response,
-            entries: entries, refused: refused, trace: context.scope.trace, retried: retried)
+            entries: entries, refused: refused, trace: context.scope.trace, pipeline: appends)
         if context.scope.trace != nil {
             note(
                 answer.id, links: entries.compactMap { TraceContext(ofFirstRecordIn: $0.batch) })

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import BrokerRuntime
 internal import Faults
 internal import KafkaProtocol
 
@@ -10,7 +11,8 @@ extension KafkaErrorCode {
     init(_ fault: Fault) {
         switch fault.code {
         case .invalidArgument where fault.mirrorRefusal != nil: self = .policyViolation
-        case .unreachable where fault.mirrorRefusal != nil: self = .notEnoughReplicas
+        case .unreachable where fault.mirrorRefusal != nil || fault == .earlyBatch:
+            self = .notEnoughReplicas
         case .invalidArgument, .invalidUsage, .invalidValue: self = .invalidRequest
         case .topicNotFound, .partitionNotFound: self = .unknownTopicOrPartition
         case .topicExists: self = .topicAlreadyExists
@@ -49,6 +51,16 @@ extension KafkaErrorCode {
             .notConfirmed, .memberNotFound, .gossipNotRunning, .joinFailed, .gossipNotEncrypted,
             .keysDiffer:
             self = .unknownServerError
+        }
+    }
+
+    /// Whether a producer may send a batch again after this code; Java's splits one that is too large.
+    var repeatsBatch: Bool {
+        switch self {
+        case .notLeaderOrFollower, .requestTimedOut, .kafkaStorageError, .notEnoughReplicas,
+            .unknownTopicOrPartition, .corruptMessage, .messageTooLarge:
+            true
+        default: false
         }
     }
 

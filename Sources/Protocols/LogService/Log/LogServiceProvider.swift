@@ -176,13 +176,15 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
                 let batch = try BatchRequest.batch(
                     of: request, sizeMax: partition.batchSizeMax, now: serviceContext.clock.wall())
                 pending = PendingBatch(bytes: batch.count)
-                partition.append(batch, trace: target.trace) { [broker] result in
+                partition.append(batch, inTerm: nil, trace: target.trace, in: target.appends) {
+                    [broker] result in
                     guard case .failure(let fault) = result, fault.code == .notLeader else {
                         return pending.complete(result)
                     }
                     pending.complete(result, leaderAddress: broker.leaderAddress(of: partition))
                 }
             } catch {
+                target.appends.note(error)
                 let pending = PendingBatch(bytes: 0)
                 pending.complete(.failure(error))
                 return pending

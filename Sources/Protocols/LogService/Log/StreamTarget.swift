@@ -21,6 +21,8 @@ final class StreamTarget: @unchecked Sendable {
 
     private let broker: GuardedBroker
     let scope: RequestScope
+    /// The client never sees a full queue, since the stream waits for room.
+    let appends = AppendPipeline { $0.code.isRetryable && $0.code != .overloaded }
     private let metadata: Metadata
     /// `nil` if all requests are answered here.
     private let streams: Streams?

@@ -28,6 +28,7 @@ package final class DiskContext: Sendable {
     let lookupGate: DecompressionGate
     let remoteLookupGate: DecompressionGate
     let queues: QueueLimits
+    let earlyBatches = Mutex(EarlyBatches())
     let verifiesReads: Bool
     /// Whether the data directory is still in place.
     let isInPlace: @Sendable () -> Bool

@@ -15,9 +15,25 @@ package protocol AppendReceiver: AnyObject, Sendable {
 /// The destination of one batch's outcome.
 struct AppendReply: Sendable {
     let receiver: any AppendReceiver
-    var place = 0
+    let place: Int
+    let pipeline: AppendPipeline?
+    /// The pipeline's round when the batch was queued.
+    let round: AppendPipeline.Round?
 
-    func complete(_ outcome: Result<Appended, Fault>) { receiver.complete(place, with: outcome) }
+    init(receiver: any AppendReceiver, place: Int = 0, pipeline: AppendPipeline? = nil) {
+        self.receiver = receiver
+        self.place = place
+        self.pipeline = pipeline
+        round = pipeline?.round
+    }
+
+    func complete(_ outcome: Result<Appended, Fault>) {
+        if case .failure(let fault) = outcome { pipeline?.note(fault) }
+        receiver.complete(place, with: outcome)
+    }
+
+    /// Refuses the batch without beginning a round, so that its retry is recognized.
+    func refuseAsEarly() { receiver.complete(place, with: .failure(.earlyBatch)) }
 }
 
 /// Appends to several partitions, of which each log thread learns in one command, when the value ends.
@@ -32,8 +48,9 @@ package struct AppendGroup: ~Copyable {
 
     private var unannounced: [(shard: LogShard, partitions: [Partition])] = []
     private var byteCount = 0
+    private let pipeline: AppendPipeline?
 
-    package init() {}
+    package init(in pipeline: AppendPipeline? = nil) { self.pipeline = pipeline }
 
     /// Queues a batch like ``Partition/append(_:trace:completion:)``.
     package mutating func append(
@@ -41,7 +58,7 @@ package struct AppendGroup: ~Copyable {
         as part: TransactionPart?, for receiver: any AppendReceiver, place: Int
     ) {
         byteCount += batch.count
-        let reply = AppendReply(receiver: receiver, place: place)
+        let reply = AppendReply(receiver: receiver, place: place, pipeline: pipeline)
         if partition.queue(batch, inTerm: nil, trace: trace, as: part, reply: reply) {
             if let known = unannounced.firstIndex(where: { $0.shard === partition.shard }) {
                 unannounced[known].partitions.append(partition)

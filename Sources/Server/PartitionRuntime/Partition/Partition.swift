@@ -31,7 +31,6 @@ public final class Partition: Sendable {
     let invisible = Mutex(Offset.zero..<Offset.zero)
     let published: Mutex<Published>
     private let limits: Mutex<AppendLimits>
-    private let firstBatches = Mutex(FirstBatches())
     /// When the records arrived at the replica here; the log thread notes it.
     let arrivals = Mutex(ArrivalTimes())
     /// The shard whose thread owns the replica.
@@ -265,12 +264,14 @@ public final class Partition: Sendable {
     ///   - part: The part that the batch plays in a transaction.
     ///   - usesReserve: Whether the batch ends a transaction, so that neither a full disk nor a full
     ///     queue refuses it.
+    ///   - pipeline: The stream that the batch came with.
     package func append(
         _ batch: BatchBuffer, inTerm term: Term?, trace: TraceContext? = nil,
         as part: TransactionPart? = nil, usesReserve: Bool = false,
+        in pipeline: AppendPipeline? = nil,
         completion: @escaping @Sendable (Result<Appended, Fault>) -> Void
     ) {
-        let reply = AppendReply(receiver: PendingBatch(completion))
+        let reply = AppendReply(receiver: PendingBatch(completion), pipeline: pipeline)
         if queue(
             batch, inTerm: term, trace: trace, as: part, usesReserve: usesReserve, reply: reply)
         {
@@ -309,7 +310,7 @@ public final class Partition: Sendable {
     {
         if case .marker = part { return batch }
         let limits = limits.withLock { $0 }
-        if let phase = limits.mirrorPhase { try checkPromotion(phase, for: batch) }
+        if let phase = limits.mirrorPhase, let fault = try refusal(in: phase) { throw fault }
         let rules = limits.rules(at: disk.clock.now)
         // Batches that the server built are well-formed.
         if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
@@ -329,19 +330,7 @@ public final class Partition: Sendable {
         } catch {
             throw Fault(error)
         }
-        let outcome = result.mapError { Fault($0.all) }
-        if rules.keySchema != nil || rules.valueSchema != nil {
-            try keepOrder(of: batch, after: outcome)
-        }
-        return try outcome.get()
-    }
-
-    /// Refuses a batch until the topic is promoted, and then while it would overtake a refused one.
-    private func checkPromotion(_ phase: MirroredTopic.Phase, for batch: BatchBuffer) throws(Fault)
-    {
-        let outcome = try refusal(in: phase).map { .failure($0) } ?? Result<_, Fault>.success(batch)
-        if batch.count >= BatchHeader.size { try keepOrder(of: batch, after: outcome) }
-        _ = try outcome.get()
+        return try result.mapError { Fault($0.all) }.get()
     }
 
     /// The fault for records in a phase of a mirror.
@@ -355,20 +344,6 @@ public final class Partition: Sendable {
     }
 
     var notLeader: Fault { Fault(.notLeader, "\(name) has a different leader, or currently none") }
-
-    /// Refuses a batch whose producer has yet to repeat an earlier one.
-    private func keepOrder(
-        of batch: BatchBuffer, after outcome: Result<BatchBuffer, Fault>
-    ) throws(Fault) {
-        let (header, now) = (BatchHeader(reading: batch.bytes), disk.clock.monotonic())
-        let isUndecided =
-            if case .failure(let fault) = outcome { fault.code == .unreachable } else { false }
-        if firstBatches.withLock({ $0.isEarly(header, isUndecided: isUndecided, at: now) }) {
-            throw Fault(
-                .unreachable, "\(name) waits for an earlier batch of the producer",
-                hint: "Send the batches again, in their order.")
-        }
-    }
 
     /// Appends a batch and waits until it has the topic's durability.
     public func append(

@@ -131,7 +131,8 @@ final class PartitionReplica: ShardReplica {
     private func append(
         _ taken: [Inbox.Entry], to node: ReplicaNode, _ beforeRefusing: (LogError) -> Void
     ) -> (bytes: Int, failure: LogError?) {
-        let entries = taken.contains(where: isLate) ? refuseLate(taken) : taken
+        var entries = taken.contains(where: isLate) ? refuseLate(taken) : taken
+        if entries.contains(where: mayOvertake) { entries = refuseEarly(entries) }
         guard !entries.isEmpty else { return (0, nil) }
         let taken = Moment.now
         let bytes = entries.reduce(0) { $0 + $1.buffer.count }
@@ -180,6 +181,38 @@ final class PartitionReplica: ShardReplica {
         return entries.filter { !isLate($0) }
     }
 
+    /// Whether the log would take a batch although one before it was refused.
+    private func mayOvertake(_ entry: Inbox.Entry) -> Bool {
+        guard entry.reply.pipeline?.round != nil, replica.raft.role == .leader else { return false }
+        let header = BatchHeader(reading: entry.buffer.bytes)
+        return header.producerID >= 0 && !log.knowsSequence(of: header.producerID)
+    }
+
+    /// Fails the batches that could overtake a refused one, and returns the others.
+    private func refuseEarly(_ entries: [Inbox.Entry]) -> [Inbox.Entry] {
+        // The log checks a producer's further batches against its first.
+        var begun: Set<Int64> = []
+        return entries.filter { entry in
+            let producer = BatchHeader(reading: entry.buffer.bytes).producerID
+            guard mayOvertake(entry), !begun.contains(producer) else { return true }
+            guard isEarly(entry) else { return begun.insert(producer).inserted }
+            entry.reply.refuseAsEarly()
+            release(entry.buffer.count)
+            return false
+        }
+    }
+
+    /// Whether a batch may be in flight behind one that its producer will send again.
+    private func isEarly(_ entry: Inbox.Entry) -> Bool {
+        let header = BatchHeader(reading: entry.buffer.bytes)
+        guard header.baseSequence > 0, let round = entry.reply.pipeline?.round else { return false }
+        // A batch from before the last refusal tells nothing about the attempts after it.
+        guard entry.reply.round == round else { return true }
+        return partition.disk.earlyBatches.withLock {
+            $0.isEarly(header, of: partition.group, in: round)
+        }
+    }
+
     /// Fails the batches that stay in the inbox, as on a full disk.
     func refuseWaiting(_ fault: Fault) {
         refuseUnadmitted(fault)
@@ -224,6 +257,10 @@ final class PartitionReplica: ShardReplica {
                     ? Fault(.promoting, topic: partition.topic) : Fault(error, of: partition.name)
                 guard fault.code == .outOfOrderSequence else {
                     entry.reply.complete(.failure(fault))
+                    continue
+                }
+                guard !isEarly(entry) else {
+                    entry.reply.refuseAsEarly()
                     continue
                 }
                 // The gap may be a batch that a newer leader has stored.

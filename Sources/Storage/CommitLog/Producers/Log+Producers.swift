@@ -41,6 +41,12 @@ extension Log {
         producerShare?.count = producers.count
     }
 
+    /// Whether the next append is sure to know a producer's last sequence number; if not, it takes any.
+    package func knowsSequence(of producer: Int64) -> Bool {
+        guard let window = producers.window(of: producer), window.count > 0 else { return false }
+        return producerTime.milliseconds(since: window.lastUse) <= producers.limits.expiry
+    }
+
     /// Whether a start needs the state of producers or transactions.
     var hasProducers: Bool { !producers.isEmpty || !transactions.isEmpty }
 

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Records
+internal import Replication
+
+/// Tells a producer's oldest unacknowledged batch from those behind it, where its log cannot.
+///
+/// A log takes any sequence number from a producer that it does not know, so a batch could overtake
+/// a refused one, which librdkafka then reports as delivered. For a known producer the log reports a
+/// gap, after which librdkafka raises its epoch and can store records twice.
+///
+/// So after a refusal in its ``AppendPipeline``, such a batch is refused too. Once the sequence
+/// numbers stop rising within a round, the producer has gone back to its oldest batch.
+struct EarlyBatches {
+    /// The most entries; without its entry, a producer needs one more attempt.
+    static let countMax = 8192
+
+    private struct Key: Hashable {
+        var round: AppendPipeline.Round
+        var group: GroupID
+        var producer: ProducerIdentity
+    }
+
+    /// The sequence number of the last batch that was early.
+    private var sequences: [Key: Int32] = [:]
+
+    /// Whether a batch may follow one that its producer will send again; notes it if so.
+    mutating func isEarly(_ header: BatchHeader, of group: GroupID, in round: AppendPipeline.Round)
+        -> Bool
+    {
+        let key = Key(round: round, group: group, producer: header.producer)
+        if let last = sequences[key], header.baseSequence <= last { return false }
+        if sequences.count == Self.countMax { sequences = [:] }
+        sequences[key] = header.baseSequence
+        return true
+    }
+}
