@@ -14,12 +14,10 @@ from cluster import cluster  # noqa: F401
 from kafka_clients import AIOKAFKA, CONFLUENT, KAFKA_PYTHON, KCAT, Record, by_name
 from kafka_fixtures import make_topic, server, topic  # noqa: F401
 from kafka_wire import (
-    INVALID_PRODUCER_EPOCH, NONE, NOT_LEADER, OUT_OF_ORDER_SEQUENCE, UNKNOWN_TOPIC_OR_PARTITION,
-    Wire, batch, by_producer, list_offsets, listed, produce, produced)
+    INVALID_PRODUCER_EPOCH, NONE, NOT_ENOUGH_REPLICAS, NOT_LEADER, OUT_OF_ORDER_SEQUENCE,
+    UNKNOWN_TOPIC_OR_PARTITION, Wire, batch, by_producer, list_offsets, listed, produce, produced)
 from server import eventually
 from transaction_proxy import PRODUCE, Proxy
-
-NOT_ENOUGH_REPLICAS = 19
 
 
 def producer_id(wire):

@@ -7,18 +7,19 @@ import sys
 import time
 
 import pytest
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from clients import ROOT
 from kafka_clients import CODECS, CONFLUENT, SECONDS, Record
-from kafka_wire import Wire, fetch, fetched
+from kafka_wire import NONE, NOT_ENOUGH_REPLICAS, UNKNOWN_TOPIC_OR_PARTITION, Wire, fetch, fetched
 from launcher import new_addresses
 from server import Server, eventually
 from transaction_clients import (
     FAILURES, READERS, ConfluentProducer, create, each_producer, read, stable_offset)
 from transaction_proxy import Proxy
-from transaction_wire import GROUPS, Transactor, aborted, ends, fetch_offset, settle
+from transaction_wire import (
+    GROUPS, INVALID_TXN_STATE, Transactor, aborted, ends, fetch_offset, settle)
 
 
 @pytest.fixture(scope="module")
@@ -138,6 +139,65 @@ def test_a_delayed_end_has_no_effect_on_the_next_transaction(server, kind):
         assert len(proxy.end_versions) == 6
     settle(server, topic)
     assert read(server, topic) == ["first-True", "next-True"]
+
+
+def test_a_batch_with_the_numbers_of_an_aborted_one_is_not_taken_for_its_duplicate(server):
+    """An abort makes librdkafka use the numbers of a batch that waits for its retry again."""
+    topic = create(server)
+    with Proxy([server]) as proxy:
+        producer = Producer({
+            "bootstrap.servers": proxy.kafka, "transactional.id": topic, "log_level": 0,
+            "retry.backoff.ms": 3000, "retry.backoff.max.ms": 3000})
+        producer.init_transactions(SECONDS)
+        producer.begin_transaction()
+        proxy.drops_produce_responses = True
+        producer.produce(topic, "aborted")
+        eventually(lambda: proxy.dropped_count, SECONDS, "a stored batch without its response")
+        producer.abort_transaction(SECONDS)
+        proxy.drops_produce_responses = False
+
+        def transact():
+            producer.begin_transaction()
+            producer.produce(topic, "committed")
+            producer.commit_transaction(SECONDS)
+
+        with pytest.raises(KafkaException) as failure:
+            transact()
+        assert failure.value.args[0].txn_requires_abort()
+        producer.abort_transaction(SECONDS)
+        transact()
+        producer.close()
+    settle(server, topic)
+    assert read(server, topic) == ["committed"]
+
+
+def test_no_batch_overtakes_a_refused_one_that_reuses_numbers(server):
+    """The second batch is the one that the log expects after the aborted transaction."""
+    topic = create(server)
+    with Wire(server) as wire:
+        transactor = Transactor.started(wire, topic)
+        place = (transactor.producer, topic, 0)
+
+        def produce(value, sequence):
+            transactor.sequences[place] = sequence
+            return transactor.produce(topic, value)
+
+        transactor.write(topic, b"aborted")
+        assert transactor.end(False) == NONE
+        transactor.wait_for("CompleteAbort")
+        assert transactor.add((topic, 0)) == [NONE]
+        # Any retriable error may have been that of the first batch.
+        assert transactor.produce("missing", b"first") == UNKNOWN_TOPIC_OR_PARTITION
+        assert produce(b"second", 1) == NOT_ENOUGH_REPLICAS
+        assert produce(b"first", 0) == INVALID_TXN_STATE
+        assert transactor.end(False) == NONE
+        # The producer has gone back once, so its further transactions are not held up.
+        for value in (b"one", b"two"):
+            eventually(lambda: transactor.add((topic, 0)) == [NONE], SECONDS, "the addition")
+            transactor.sequences[place] = max(1, transactor.sequences[place])
+            assert (transactor.produce(topic, value), transactor.end(True)) == (NONE, NONE)
+    settle(server, topic)
+    assert read(server, topic) == ["one", "two"]
 
 
 def test_a_commit_goes_on_without_a_deleted_topic(server):

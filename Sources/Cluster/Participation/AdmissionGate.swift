@@ -21,9 +21,14 @@ package struct AdmissionGate<Write> {
         /// The sequence number of the first write.
         var sequence: Int32
         var question: UInt64 = 0
-        /// The producer's tickets that were ended since the question.
+        /// The producer's tickets that were ended since the question; the older protocol counts from the first.
         var ended: [TransactionTicket] = []
         var ticket: TransactionTicket?
+
+        /// In the older protocol, a claim does not tell a producer's transactions apart.
+        func mayBeOfEarlierTransaction(than ticket: TransactionTicket) -> Bool {
+            !claim.adds && !ended.isEmpty && !ended.contains(ticket)
+        }
     }
 
     /// The most producers whose refused sequence numbers are remembered.
@@ -59,7 +64,8 @@ package struct AdmissionGate<Write> {
     private mutating func ask(_ entry: Parked) {
         var entry = entry
         questionCount += 1
-        (entry.question, entry.ended, entry.ticket) = (questionCount, [], nil)
+        (entry.question, entry.ticket) = (questionCount, nil)
+        if entry.claim.adds { entry.ended = [] }
         parked[entry.claim.producer.id, default: []].append(entry)
         questions.append(.admit(entry.claim, question: questionCount))
     }
@@ -78,11 +84,15 @@ package struct AdmissionGate<Write> {
     }
 
     /// Takes the reply to a question, and returns the writes that it refuses.
+    ///
+    /// A grant refuses writes that may be those of an earlier transaction; a live client repeats them.
     package mutating func note(_ reply: TransactionReply, to call: TransactionCall) -> [Write] {
         guard case .admit(let claim, let question) = call, let place = place(of: claim),
             parked[claim.producer.id]?[place].question == question
         else { return [] }
-        if case .granted(let ticket) = reply {
+        if case .granted(let ticket) = reply,
+            parked[claim.producer.id]?[place].mayBeOfEarlierTransaction(than: ticket) == false
+        {
             parked[claim.producer.id]?[place].ticket = ticket
             granted.append(claim)
             return []

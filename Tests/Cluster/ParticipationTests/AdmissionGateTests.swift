@@ -56,7 +56,7 @@ struct AdmissionGateTests {
     @Test(
         "asks again if the granted ticket was ended since the question", arguments: [false, true])
     mutating func voidGrant(endsAfterReply: Bool) throws {
-        let question = try ask("a")
+        let question = try ask("a", adds: true)
         if endsAfterReply { _ = gate.note(.granted(transaction.ticket), to: question) }
         gate.noteEnd(of: transaction)
         #expect(grant(question).isEmpty)
@@ -64,6 +64,22 @@ struct AdmissionGateTests {
         #expect(grant(question).isEmpty, "a repeated reply does not answer the new question")
         gate.noteEnd(of: transaction)
         #expect(grant(again, ticket: 2).map(\.write) == ["a"])
+    }
+
+    @Test(
+        "refuses the older protocol's writes that have outlasted a transaction",
+        arguments: [false, true])
+    mutating func earlierTransaction(isAskedAgain: Bool) throws {
+        var question = try ask("aborted")
+        gate.noteEnd(of: transaction)
+        if isAskedAgain {
+            #expect(grant(question).isEmpty)
+            question = try #require(gate.takeQuestions().first)
+        }
+        gate.park("next", of: transaction.claim(adds: false))
+        #expect(gate.note(.granted(TransactionTicket(2)), to: question) == ["aborted", "next"])
+        let repeated = try ask("next")
+        #expect(grant(repeated, ticket: 2).map(\.write) == ["next"])
     }
 
     @Test(

@@ -38,6 +38,8 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
     private var gate = AdmissionGate<Batch>()
     /// The term in which the batches were parked.
     private var term = Term.zero
+    /// The transactions that the last append has ended.
+    private var lastEnded: [TransactionIdentity] = []
 
     package init() {}
 
@@ -61,11 +63,13 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         _ batches: [Batch], bytes: Int, to replica: Replica, of node: ReplicaNode
     ) throws(ProposalRefusal) -> Log.AppendResult {
         var roles: [TransactionRole?] = []
+        lastEnded = []
         if batches.contains(where: { $0.part != nil }) {
             roles = batches.map { $0.part?.role }
             for batch in batches {
-                if case .marker(let transaction) = batch.part { gate.noteEnd(of: transaction) }
+                if case .marker(let transaction) = batch.part { lastEnded.append(transaction) }
             }
+            for transaction in lastEnded { gate.noteEnd(of: transaction) }
         }
         // A key path of a generic type would be instantiated for each call.
         return try node.append(batches.map { $0.buffer }, as: roles, bytes: bytes, to: replica)
@@ -78,12 +82,14 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         guard error == .notAdmitted, case .records(let id, let adds, _) = batch.part else {
             return false
         }
+        let header = unsafe BatchHeader(reading: batch.buffer.bytes)
+        guard !replica.log.reusesSequence(header) else { return false }
         // Batches of an earlier term keep it, and take this one with them when they fail.
         if gate.isEmpty { term = replica.raft.term }
-        let header = unsafe BatchHeader(reading: batch.buffer.bytes)
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
         gate.park(batch, of: claim, sequence: header.baseSequence)
+        for transaction in lastEnded { gate.noteEnd(of: transaction) }
         return true
     }
 

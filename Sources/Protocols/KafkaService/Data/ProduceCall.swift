@@ -70,6 +70,8 @@ final class ProduceCall: AppendReceiver {
     /// - Returns: Whether all are queued. Otherwise a partition's queue is full, and `onRoom` is
     ///   called with the index to continue from once it has room.
     func queue(from first: Int, onRoom: @escaping @Sendable (Int) -> Void) -> Bool {
+        // After a timeout, a batch could miss its transaction and join the next one.
+        guard !state.withLock({ $0.isAnswered }) else { return true }
         var group = AppendGroup(in: pipeline)
         for place in first..<entries.count {
             let entry = entries[place]

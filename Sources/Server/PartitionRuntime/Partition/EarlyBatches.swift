@@ -21,7 +21,7 @@ struct EarlyBatches {
         var producer: ProducerIdentity
     }
 
-    /// The sequence number of the last batch that was early.
+    /// The sequence number of the last early batch; the highest one once the producer has gone back.
     private var sequences: [Key: Int32] = [:]
 
     /// Whether a batch may follow one that its producer will send again; notes it if so.
@@ -29,9 +29,14 @@ struct EarlyBatches {
         -> Bool
     {
         let key = Key(round: round, group: group, producer: header.producer)
-        if let last = sequences[key], header.baseSequence <= last { return false }
-        if sequences.count == Self.countMax { sequences = [:] }
-        sequences[key] = header.baseSequence
-        return true
+        let isEarly = header.baseSequence > sequences[key] ?? 0
+        if sequences[key] == nil, sequences.count == Self.countMax {
+            // Half stay, so that any number of producers make progress.
+            for (place, old) in Array(sequences.keys).enumerated() where place % 2 == 0 {
+                sequences[old] = nil
+            }
+        }
+        sequences[key] = isEarly ? header.baseSequence : .max
+        return isEarly
     }
 }

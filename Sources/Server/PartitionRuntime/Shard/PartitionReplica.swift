@@ -185,7 +185,7 @@ final class PartitionReplica: ShardReplica {
     private func mayOvertake(_ entry: Inbox.Entry) -> Bool {
         guard entry.reply.pipeline?.round != nil, replica.raft.role == .leader else { return false }
         let header = BatchHeader(reading: entry.buffer.bytes)
-        return header.producerID >= 0 && !log.knowsSequence(of: header.producerID)
+        return header.producerID >= 0 && !log.knowsSequence(for: header)
     }
 
     /// Fails the batches that could overtake a refused one, and returns the others.
@@ -205,9 +205,9 @@ final class PartitionReplica: ShardReplica {
     /// Whether a batch may be in flight behind one that its producer will send again.
     private func isEarly(_ entry: Inbox.Entry) -> Bool {
         let header = BatchHeader(reading: entry.buffer.bytes)
-        guard header.baseSequence > 0, let round = entry.reply.pipeline?.round else { return false }
+        guard let round = entry.reply.pipeline?.round else { return false }
         // A batch from before the last refusal tells nothing about the attempts after it.
-        guard entry.reply.round == round else { return true }
+        guard entry.reply.round == round else { return header.baseSequence > 0 }
         return partition.disk.earlyBatches.withLock {
             $0.isEarly(header, of: partition.group, in: round)
         }

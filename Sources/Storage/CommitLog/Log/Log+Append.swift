@@ -92,6 +92,8 @@ extension Log {
                     result.outcomes.append(.duplicate(run.nextOffset))
                     continue
                 case .duplicate(let offset):
+                    // A newer leader may have ended the transaction, and the numbers may be reused.
+                    if header.attributes.isTransactional { add(.noOp, [], to: &run, &result) }
                     result.outcomes.append(.duplicate(offset))
                     continue
                 case .refused(let error):

@@ -41,10 +41,15 @@ extension Log {
         producerShare?.count = producers.count
     }
 
-    /// Whether the next append is sure to know a producer's last sequence number; if not, it takes any.
-    package func knowsSequence(of producer: Int64) -> Bool {
-        guard let window = producers.window(of: producer), window.count > 0 else { return false }
-        return producerTime.milliseconds(since: window.lastUse) <= producers.limits.expiry
+    /// Whether the next append is sure to know where a batch's producer continues.
+    ///
+    /// It takes any number from an unknown producer, and a transaction may begin before an aborted one's end.
+    package func knowsSequence(for header: BatchHeader) -> Bool {
+        guard let window = producers.window(of: header.producerID), window.count > 0,
+            producerTime.milliseconds(since: window.lastUse) <= producers.limits.expiry
+        else { return false }
+        return !header.attributes.isTransactional
+            || isUnaborted(at: window.batch(window.count - 1).baseOffset, of: header.producerID)
     }
 
     /// Whether a start needs the state of producers or transactions.

@@ -46,6 +46,13 @@ struct ProducerWindow: Sendable {
     /// The next sequence number; wraps from 2^31 - 1 to 0.
     static func next(_ sequence: Int32) -> Int32 { sequence == .max ? 0 : sequence + 1 }
 
+    /// Whether a batch begins with a sequence number that its producer's epoch has used.
+    func isPast(_ header: BatchHeader) -> Bool {
+        guard header.producerEpoch == epoch, count > 0 else { return false }
+        // The numbers wrap, so half of them count as past.
+        return (places[count - 1].lastSequence &- header.baseSequence) & .max < 1 << 30
+    }
+
     /// Checks a batch before it is appended.
     func judge(_ header: BatchHeader) -> ProducerVerdict {
         let first = header.baseSequence

@@ -46,6 +46,10 @@ struct AbortedRanges: Sendable, Equatable {
         if !chunks.isEmpty { chunks[0].ranges.removeAll { $0.end <= offset } }
     }
 
+    func contains(_ offset: Offset, of producerID: Int64) -> Bool {
+        lookup(from: offset, to: offset.advanced(by: 1)).ranges[producerID] != nil
+    }
+
     /// The ranges that overlap some offsets.
     func lookup(from start: Offset, to end: Offset) -> Lookup {
         var lookup = Lookup()

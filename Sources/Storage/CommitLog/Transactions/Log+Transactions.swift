@@ -71,6 +71,7 @@ extension Log {
             // The `begin` entry is lost, so a commit may be that of another transaction.
             return unsafe TransactionOutcome(marker: batch.bytes) == .abort ? .append : .confirm
         }
+        guard !reusesSequence(header) else { return .refused(.notAdmitted) }
         let verdict = producers.judge(header)
         if case .duplicate(let offset) = verdict { return .duplicate(offset) }
         var admission = Admission.append
@@ -83,6 +84,30 @@ extension Log {
         // The batch before this one may be waiting for its admission too.
         if case .outOfOrder = error, case .refused = admission { return admission }
         return .refused(error)
+    }
+
+    /// Whether a transactional batch has sequence numbers of a transaction that has ended.
+    ///
+    /// An abort makes librdkafka reuse those of batches that wait for a retry, which may be stored.
+    package func reusesSequence(_ header: BatchHeader) -> Bool {
+        guard header.attributes.isTransactional,
+            let window = producers.window(of: header.producerID)
+        else { return false }
+        guard let open = transactions.openEntry(of: header.producerID) else {
+            return window.isPast(header)
+        }
+        return if case .duplicate(let offset) = window.judge(header) { offset < open.offset } else {
+            false
+        }
+    }
+
+    /// Whether the transaction with a producer's last batch is open or is known to be committed.
+    func isUnaborted(at offset: Offset, of producer: Int64) -> Bool {
+        guard transactions.openEntry(of: producer) == nil else { return true }
+        // Older aborts may be forgotten.
+        return offset >= max(startOffset, cleaning.cleanOffset)
+            && !transactions.entries.contains { $0.transaction.producer.id == producer }
+            && !transactions.aborted.contains(offset, of: producer)
     }
 
     private func admission(

@@ -81,6 +81,13 @@ struct ReplicaAdmissionsTests {
         #expect(leader.log.nextOffset == .zero && leader.log.openTransactions.isEmpty)
     }
 
+    @Test("gives the next transaction no batch that came in one step with the marker of its own")
+    mutating func besideMarker() throws {
+        let question = try #require(try step(records(0), marker).first)
+        #expect(admissions.note(.granted(TransactionTicket(2)), to: question).count == 1)
+        #expect(!admissions.hasGrants)
+    }
+
     @Test("does not use a grant of an earlier term")
     mutating func laterTerm() throws {
         try grant(step(records(0)))

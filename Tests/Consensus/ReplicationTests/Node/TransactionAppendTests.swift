@@ -83,11 +83,24 @@ struct TransactionAppendTests {
         #expect(harness.outcomes[leader].count == 5)
         for number in 0..<3 {
             let log = try #require(harness.replica(number)).log
-            #expect(log.lastIndex == first.advanced(by: 6) && log.highWatermark == Offset(3))
+            #expect(log.lastIndex == first.advanced(by: 7) && log.highWatermark == Offset(3))
             #expect(
                 log.lastStableOffset == Offset(2)
                     && log.openTransactions.map(\.ticket.rawValue) == [2])
         }
+    }
+
+    @Test("are not answered as duplicates by a deposed leader, whose transaction may have ended")
+    func deposedDuplicate() throws {
+        let harness = NodeHarness(3)
+        try harness.startAll()
+        let leader = try #require(harness.elect())
+        try append(records(0), at: leader, of: harness)
+        harness.settle()
+        harness.cut = [harness.ids[leader].node]
+        try append(records(0), at: leader, of: harness)
+        harness.run(ticks: 60)
+        #expect(harness.outcomes[leader] == [true, false])
     }
 
     @Test("are not answered as done by a deposed leader, even if they write no marker")

@@ -139,6 +139,34 @@ struct SlowDiskTests {
         }
     }
 
+    @Test("a batch that times out while it waits for room in the queue is not appended later")
+    func timedOutBeforeQueue() async throws {
+        try await withListener(broker: brokerSettings { $0.queueBytesMax = 1 }) {
+            listener, broker in
+            _ = try await broker.createTopic("t", partitionCount: 1, settings: [:])
+            try await KafkaTestClient.connect(to: listener) { session in
+                func produce(timeout: Int32) async throws
+                    -> ProduceResponse.PartitionProduceResponse
+                {
+                    var request = ProduceFetchTests.produce("t", batch(["value"]))
+                    request.timeoutMs = timeout
+                    return try ProduceFetchTests.row(try await session.ask(.produce, 7, request))
+                }
+                let first = try await produce(timeout: 60_000)
+                let thread = await StillLogThread(of: broker)
+                defer { thread.resume() }
+                // The first one fills the queue.
+                for _ in 0..<2 {
+                    let late = try await produce(timeout: 1)
+                    #expect(late.errorCode == .requestTimedOut)
+                }
+                thread.resume()
+                let last = try await produce(timeout: 60_000)
+                #expect((first.baseOffset, last.baseOffset) == (0, 2))
+            }
+        }
+    }
+
     @Test("a gap behind a batch that has timed out is retriable, since that one may yet be refused")
     func gapBehindTimeout() async throws {
         let disk = GatedDisk()

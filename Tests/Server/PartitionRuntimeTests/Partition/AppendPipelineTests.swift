@@ -167,7 +167,7 @@ struct AppendPipelineTests {
         }
     }
 
-    @Test("stay refused when a full table forgets them")
+    @Test("stay refused if a full table forgets them, which it does not with all")
     func fullTable() async throws {
         try await withPartition { partition in
             await refuse(0, at: partition)
@@ -179,9 +179,13 @@ struct AppendPipelineTests {
                     BatchHeader(reading: batch.bytes), of: partition.group, in: round)
             }
             #expect((0..<EarlyBatches.countMax).allSatisfy(isEarly))
-            #expect(!isEarly(0))
             #expect(isEarly(EarlyBatches.countMax))
-            #expect(isEarly(0))
+            let full = table
+            let forgotten = (0..<100).count { id in
+                table = full
+                return isEarly(id)
+            }
+            #expect((1..<100).contains(forgotten))
         }
     }
 }

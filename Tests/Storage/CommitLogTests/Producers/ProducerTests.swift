@@ -200,7 +200,11 @@ struct ProducerTests {
         #expect(harness.appendProduced(batch(1, sequence: 5)) == [.gap(expected: 1, received: 5)])
         #expect(harness.appendProduced(batch(1, sequence: 1)) == [.appended(2)])
         harness.log.ageProducers(at: start + week + 1)
-        #expect([1, 2, 3].filter(harness.log.knowsSequence) == [1])
+        let known = [1, 2, 3].filter { (id: Int64) in
+            let next = batch(id, sequence: 1)
+            return harness.log.knowsSequence(for: BatchHeader(reading: next.bytes))
+        }
+        #expect(known == [1])
         // The first producer is kept for a week after its last batch; the second has expired.
         #expect(harness.appendProduced(batch(1, sequence: 5)) == [.gap(expected: 2, received: 5)])
         #expect(harness.appendProduced(batch(2, sequence: 9)) == [.appended(3)])

@@ -113,13 +113,36 @@ struct TransactionLogTests {
         #expect(offer(epoch: 2, sequence: 0, ticket: 2) == .refused(.earlierTransactionOpen))
         let plain = Log.batch(["x"], of: open.producer, sequence: 3, isTransactional: false)
         #expect(log.put(plain) == .refused(.inTransaction))
+        let last = log.lastIndex
+        #expect(offer(sequence: 0) == .duplicate(.zero))
+        #expect(log.lastIndex == last.next, "only the present leader can commit the answer")
         log.end(open, .abort)
-        #expect(offer(sequence: 1) == .duplicate(Offset(1)))
+        #expect(offer(sequence: 1) == .refused(.notAdmitted))
+        #expect(offer(sequence: 1, ticket: 2) == .refused(.notAdmitted))
+        let longer = Log.batch(["x", "y"], of: open.producer, sequence: 2)
+        #expect(log.reusesSequence(BatchHeader(reading: longer.bytes)))
         #expect(offer(sequence: 3) == .refused(.notAdmitted))
         #expect(
             offer(sequence: 4) == .refused(.notAdmitted), "the batch before it waits for its grant")
         #expect(offer(epoch: 2, sequence: 1, ticket: 2) == .gap(expected: 0, received: 1))
         #expect(log.openTransactions.isEmpty)
+        #expect(offer(sequence: 3, ticket: 2) == .appended(Offset(4)))
+        #expect(offer(sequence: 2) == .refused(.notAdmitted), "it was aborted")
+        #expect(offer(sequence: 3) == .duplicate(Offset(4)))
+    }
+
+    @Test(
+        "leave their producer's next sequence number in doubt unless they are committed",
+        arguments: [TransactionOutcome.commit, .abort])
+    func nextSequence(outcome: TransactionOutcome) {
+        let next = Log.batch(["b"], of: first.producer, sequence: 1)
+        func isKnown() -> Bool { log.knowsSequence(for: BatchHeader(reading: next.bytes)) }
+        log.put("a", in: first)
+        #expect(isKnown())
+        log.end(first, outcome)
+        #expect(!isKnown())
+        log.commitAll()
+        #expect(isKnown() == (outcome == .commit))
     }
 
     @Test("are limited in number")
