@@ -147,12 +147,12 @@ def test_a_batch_with_the_numbers_of_an_aborted_one_is_not_taken_for_its_duplica
     with Proxy([server]) as proxy:
         producer = Producer({
             "bootstrap.servers": proxy.kafka, "transactional.id": topic, "log_level": 0,
-            "retry.backoff.ms": 3000, "retry.backoff.max.ms": 3000})
+            "retry.backoff.ms": 8000, "retry.backoff.max.ms": 8000})
         producer.init_transactions(SECONDS)
         producer.begin_transaction()
         proxy.drops_produce_responses = True
         producer.produce(topic, "aborted")
-        eventually(lambda: proxy.dropped_count, SECONDS, "a stored batch without its response")
+        eventually(proxy.has_reconnected, SECONDS, "that the batch waits for its retry")
         producer.abort_transaction(SECONDS)
         proxy.drops_produce_responses = False
 

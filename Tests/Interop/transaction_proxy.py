@@ -41,7 +41,7 @@ class Proxy:
         self.replacements = {b"transaction.version": b"transaction.unknown"} if hides_v2 else {}
         self.listeners, self.links, self.threads, self.end_versions = [], [], [], []
         self.drops_ends, self.delays, self.delayed = False, False, None
-        self.drops_produce_responses, self.dropped_count = False, 0
+        self.drops_produce_responses, self.links_at_drop = False, None
         self.before_next = {}  # API key -> function that the next such request waits for
         for server in servers:
             host, port = server.kafka.rsplit(":", 1)
@@ -67,6 +67,10 @@ class Proxy:
             thread.join()
         for connection in self.listeners + connections:
             connection.close()
+
+    def has_reconnected(self):
+        """Whether the client has opened a connection since a response was dropped."""
+        return self.links_at_drop is not None and len(self.links) > self.links_at_drop
 
     def delay_next_end(self):
         """Keeps the next EndTxn, and closes the client's side of its connection only."""
@@ -129,7 +133,7 @@ class Proxy:
                 link.response = frame
                 break
             if frame[4:8] == link.unanswered:
-                self.dropped_count += 1
+                self.links_at_drop = len(self.links)
                 break
             for old, new in self.replacements.items():
                 frame = frame.replace(old, new)
