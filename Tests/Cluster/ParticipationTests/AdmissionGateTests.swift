@@ -54,16 +54,19 @@ struct AdmissionGateTests {
     }
 
     @Test(
-        "asks again if the granted ticket was ended since the question", arguments: [false, true])
-    mutating func voidGrant(endsAfterReply: Bool) throws {
-        let question = try ask("a", adds: true)
+        "asks again if the granted ticket was ended since the question", arguments: [false, true],
+        [false, true])
+    mutating func voidGrant(endsAfterReply: Bool, adds: Bool) throws {
+        let question = try ask("a", adds: adds)
         if endsAfterReply { _ = gate.note(.granted(transaction.ticket), to: question) }
         gate.noteEnd(of: transaction)
         #expect(grant(question).isEmpty)
         let again = try #require(gate.takeQuestions().first)
         #expect(grant(question).isEmpty, "a repeated reply does not answer the new question")
         gate.noteEnd(of: transaction)
-        #expect(grant(again, ticket: 2).map(\.write) == ["a"])
+        let refused = gate.note(.granted(TransactionTicket(2)), to: again)
+        #expect(refused == (adds ? [] : ["a"]))
+        #expect(gate.takeGranted().map(\.write) == (adds ? ["a"] : []))
     }
 
     @Test(
