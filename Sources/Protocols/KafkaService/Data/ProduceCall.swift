@@ -65,6 +65,8 @@ final class ProduceCall: AppendReceiver {
             State(response: response, waiting: entries.count + 1, refused: refused))
     }
 
+    var isTransactional: Bool { entries.contains { $0.part != nil } }
+
     /// Queues the batches from an index on; on the event loop.
     ///
     /// - Returns: Whether all are queued. Otherwise a partition's queue is full, and `onRoom` is
@@ -281,6 +283,8 @@ extension KafkaConnection {
             answer.loop.execute {
                 let connection = answer.connection.value
                 connection.isHeldByRequest = false
+                // The producer may have aborted since, and the batches would join its next transaction.
+                guard connection.context != nil || !call.isTransactional else { return }
                 connection.queue(call, from: place, answer)
                 connection.goOn()
             }

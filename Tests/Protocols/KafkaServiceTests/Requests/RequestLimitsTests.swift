@@ -167,6 +167,72 @@ struct SlowDiskTests {
         }
     }
 
+    @Test(
+        "a batch whose connection closes while it waits for room is dropped if it is transactional",
+        arguments: [true, false])
+    func closedBeforeQueue(isTransactional: Bool) async throws {
+        try await withListener(broker: brokerSettings { $0.queueBytesMax = 1 }) {
+            listener, broker in
+            _ = try await broker.createTopic("t", partitionCount: 1, settings: [:])
+            var plain = ProduceFetchTests.produce("t", batch(["plain"]))
+            plain.timeoutMs = 60_000
+            let thread = try await KafkaTestClient.connect(to: listener) { session in
+                let producer = try await Self.producer(&session)
+                let first: ProduceResponse = try await session.ask(
+                    .produce, 12, Self.transactional(0, of: producer))
+                try #require(try ProduceFetchTests.row(first).errorCode == .none)
+                let thread = await StillLogThread(of: broker)
+                // The first one fills the queue.
+                let held = isTransactional ? Self.transactional(1, of: producer) : plain
+                for request in [plain, held] { _ = try await session.send(.produce, 12, request) }
+                return thread
+            }
+            defer { thread.resume() }
+            try await eventually("the server has seen the connection close") {
+                broker.clients.connectionCounts.allSatisfy { $0.count == 0 }
+            }
+            thread.resume()
+            let stored: Int64 = isTransactional ? 2 : 3
+            try await eventually("the batches are stored") {
+                try broker.partition("t", 0).highWatermark >= Offset(stored)
+            }
+            try await KafkaTestClient.connect(to: listener) { session in
+                let last: ProduceResponse = try await session.ask(.produce, 12, plain)
+                #expect(try ProduceFetchTests.row(last).baseOffset == stored)
+            }
+        }
+    }
+
+    /// Starts a transactional producer, once the coordinator serves.
+    private static func producer(_ session: inout KafkaTestClient.Session) async throws
+        -> InitProducerIdResponse
+    {
+        var request = InitProducerIdRequest()
+        (request.transactionalId, request.transactionTimeoutMs) = ("payments", 600_000)
+        var response = InitProducerIdResponse()
+        try await eventually("the producer has an id") {
+            response = try await session.ask(.initProducerId, 5, request)
+            return response.errorCode == .none
+        }
+        return response
+    }
+
+    private static func transactional(_ sequence: Int32, of producer: InitProducerIdResponse)
+        -> ProduceRequest
+    {
+        var bytes = batch(
+            ["value"], producerID: producer.producerId, epoch: producer.producerEpoch,
+            sequence: sequence)
+        bytes.withUnsafeMutableBytes {
+            BatchHeader.seal(
+                $0, attributes: BatchAttributes(codec: .none).with(isTransactional: true),
+                maxTimestamp: Timestamp(milliseconds: 1_700_000_000_000))
+        }
+        var request = ProduceFetchTests.produce("t", bytes)
+        (request.transactionalId, request.timeoutMs) = ("payments", 60_000)
+        return request
+    }
+
     @Test("a gap behind a batch that has timed out is retriable, since that one may yet be refused")
     func gapBehindTimeout() async throws {
         let disk = GatedDisk()
