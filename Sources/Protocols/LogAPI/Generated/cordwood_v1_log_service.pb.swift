@@ -164,7 +164,8 @@ public nonisolated struct Cordwood_V1_ProduceStreamResponse: Sendable {
   /// The number of records.
   public var recordCount: Int32 = 0
 
-  /// The reason why the batch was not appended. Absent on success. Other batches are not affected.
+  /// The reason why the batch was not appended. Absent on success. The stream continues, but after a
+  /// retryable error, later batches with sequence numbers may have to be sent again too.
   public var error: Cordwood_V1_Error {
     get {_error ?? Cordwood_V1_Error()}
     set {_error = newValue}
