@@ -14,8 +14,9 @@ from cluster import cluster  # noqa: F401
 from kafka_clients import AIOKAFKA, CONFLUENT, KAFKA_PYTHON, KCAT, Record, by_name
 from kafka_fixtures import make_topic, server, topic  # noqa: F401
 from kafka_wire import (
-    INVALID_PRODUCER_EPOCH, NONE, NOT_ENOUGH_REPLICAS, NOT_LEADER, OUT_OF_ORDER_SEQUENCE,
-    UNKNOWN_TOPIC_OR_PARTITION, Wire, batch, by_producer, list_offsets, listed, produce, produced)
+    INVALID_PRODUCER_EPOCH, MESSAGE_TOO_LARGE, NONE, NOT_ENOUGH_REPLICAS, NOT_LEADER,
+    OUT_OF_ORDER_SEQUENCE, UNKNOWN_TOPIC_OR_PARTITION, Wire, batch, by_producer, list_offsets,
+    listed, metadata, produce, produced)
 from server import eventually
 from transaction_proxy import PRODUCE, Proxy
 
@@ -133,8 +134,29 @@ def test_no_batch_overtakes_a_first_one_for_a_topic_that_did_not_exist_yet(serve
     assert [append(wire, topic, *producer, at) for at in (0, 2)] == [(NONE, 0), (NONE, 2)]
 
 
-def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(server, topic):
-    client = Client(server.channel())
+def test_no_batch_overtakes_a_first_one_that_is_too_large(server, wire):
+    """Java's producer splits such a batch, and sends the parts with its sequence numbers."""
+    topic, producer = "split", producer_id(wire)
+    Client(server.channel()).create(topic, max_message_bytes=1024)
+    assert append(wire, topic, *producer, 0, count=200)[0] == MESSAGE_TOO_LARGE
+    assert append(wire, topic, *producer, 200)[0] == NOT_ENOUGH_REPLICAS
+    codes = [append(wire, topic, *producer, at, count=50) for at in range(0, 250, 50)]
+    assert codes == [(NONE, at) for at in range(0, 250, 50)]
+
+
+@pytest.mark.parametrize("is_leader", [True, False])
+def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(cluster, is_leader):
+    topic = f"streamed-{is_leader}"
+    cluster.servers[1].command("topic", "create", topic, "--replicas", "1")
+    eventually(lambda: topic in cluster.metadata().topics, 60, "the topic")
+    leader = cluster.leader(topic)
+    asked = cluster.servers[leader if is_leader else leader % 3 + 1]
+    with Wire(cluster.servers[leader]) as wire:
+        eventually(lambda: listed(wire.ask(list_offsets(topic, -1))).error_code == NONE)
+    with Wire(asked) as wire:
+        eventually(lambda: any(row.leader_id == leader
+                               for row in wire.ask(metadata([topic])).topics[0].partitions))
+    client = Client(asked.channel())
     producer = client.producer_id()
     first, second = (by_producer(batch([b"%d" % at]), producer, 0, at) for at in range(2))
     corrupt = first[:-1] + bytes([first[-1] ^ 1])

@@ -7,15 +7,17 @@ import pytest
 from confluent_kafka import TopicPartition
 
 from cluster import SECONDS, Cluster
-from kafka_wire import NONE, NOT_LEADER, Wire, fetch, fetched
+from kafka_wire import (
+    NONE, NOT_ENOUGH_REPLICAS, NOT_LEADER, REQUEST_TIMED_OUT, UNKNOWN_TOPIC_OR_PARTITION, Wire,
+    fetch, fetched)
 from server import eventually
 from transaction_clients import (
     PRODUCERS, AiokafkaProducer, ConfluentProducer, KafkaPythonProducer, create, read,
     stable_offset)
 from transaction_proxy import Proxy
 from transaction_wire import (
-    GROUPS, NOT_COORDINATOR, READ_COMMITTED, TOPIC_AUTHORIZATION_FAILED, Transactor,
-    describe_producers, find_coordinator, folder_of, lead, part, settle)
+    GROUPS, INVALID_TXN_STATE, NOT_COORDINATOR, READ_COMMITTED, TOPIC_AUTHORIZATION_FAILED,
+    Transactor, describe_producers, find_coordinator, folder_of, lead, part, settle)
 
 
 @pytest.fixture(scope="module")
@@ -116,6 +118,39 @@ def test_a_delayed_end_has_no_effect_after_one_failover_or_two(cluster):
             producer.abort()
     settle(cluster, topic)
     assert read(cluster, topic) == ["committed"] * len(cases)
+
+
+def test_aborted_sequence_numbers_are_refused_after_a_failover_and_a_restart(cluster):
+    """librdkafka reuses them, and as a duplicate its record would be missing from the commit."""
+    topic, name = create(cluster, replicas=3), next(names_in(2, "reused"))
+    for each in (topic, GROUPS):
+        cluster.wait_until_in_sync(each)
+    lead(cluster, GROUPS, 2, 1)
+    retriable = {NOT_LEADER, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT, UNKNOWN_TOPIC_OR_PARTITION}
+
+    def produce(sequence):
+        def attempt():
+            transactor.sequences[transactor.producer, topic, 0] = sequence
+            with Wire(cluster.servers[cluster.leader(topic)]) as transactor.wire:
+                return {transactor.produce(topic, b"value")} - retriable
+
+        return eventually(attempt, SECONDS, "a final response").pop()
+
+    with Wire(cluster.servers[1]) as wire:
+        transactor = Transactor(wire, name)
+        assert transactor.initialize(timeout=600_000) == NONE
+        assert transactor.add((topic, 0)) == [NONE]
+        assert produce(0) == NONE
+        transactor.wire = wire
+        assert transactor.end(False) == NONE
+        transactor.wait_for("CompleteAbort")
+        assert transactor.add((topic, 0)) == [NONE]
+    lead(cluster, topic, 0, cluster.leader(topic) % 3 + 1)
+    assert produce(0) == INVALID_TXN_STATE
+    for server in cluster.servers.values():
+        server.crash()
+    restart(cluster.servers.values())
+    assert [produce(0), produce(1)] == [INVALID_TXN_STATE, NONE]
 
 
 def test_a_follower_without_derived_files_lists_an_abort_of_earlier_segments(cluster):

@@ -145,6 +145,19 @@ struct TransactionLogTests {
         #expect(isKnown() == (outcome == .commit))
     }
 
+    @Test("tell reused sequence numbers from new ones across the wrap", arguments: [0, 1])
+    func wrappedSequence(next: Int32) {
+        func isReused(_ sequence: Int32) -> Bool {
+            let batch = Log.batch(["b"], of: first.producer, sequence: sequence)
+            return log.reusesSequence(BatchHeader(reading: batch.bytes))
+        }
+        let grant = TransactionGrant(ticket: first.ticket)
+        let batch = Log.batch(["a", "a"], of: first.producer, sequence: .max - 1 + next)
+        #expect(log.put(batch, as: .member(first.id, grant: grant)) == .appended(.zero))
+        log.end(first, .abort)
+        #expect([.max - 1, .max, 0, 1, 2].map(isReused) == [true, true, next == 1, false, false])
+    }
+
     @Test("are limited in number")
     func limit() {
         log.put("a", in: first)

@@ -119,6 +119,9 @@ struct TransactionRecoveryTests {
         try log.sync()
         log.ageProducers(at: 1)
         #expect(log.transactions.isEmpty)
+        let next = Log.batch(["b"], of: aborted.producer, sequence: 1)
+        #expect(log.producers.window(of: aborted.producer.id) != nil)
+        #expect(!log.knowsSequence(for: BatchHeader(reading: next.bytes)), "it may be reused")
     }
 
     @Test(
