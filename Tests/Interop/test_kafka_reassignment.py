@@ -46,10 +46,15 @@ def test_the_preferred_leader_is_elected(cluster, admin):
     cluster.servers[preferred].start()
     cluster.wait_until_in_sync(topic)
     place = TopicPartition(topic, 0)
-    # The cluster may have done it by itself meanwhile.
     client = cluster.admin()
-    outcome = client.elect_leaders(ElectionType.PREFERRED, [place]).result(SECONDS)
-    error = outcome[place]
+
+    def elect():
+        """The cluster may do it by itself meanwhile, and has no leader during that transfer."""
+        error = client.elect_leaders(ElectionType.PREFERRED, [place]).result(SECONDS)[place]
+        has_leader = error is None or error.code() != KafkaError.ELIGIBLE_LEADERS_NOT_AVAILABLE
+        return has_leader and [error]
+
+    [error] = eventually(elect, SECONDS, "that the partition has a leader")
     assert error is None or error.code() == KafkaError.ELECTION_NOT_NEEDED, error
     assert cluster.leader(topic) == preferred
     admin.elect_leaders(0, {topic: [0]})
