@@ -88,6 +88,26 @@ def test_a_gap_behind_a_retriable_error_is_retriable_until_it_stays(cluster):
         assert [append(wire, topic, *producer, at) for at in (2, 4)] == [(NONE, 2), (NONE, 4)]
 
 
+def test_a_gap_at_a_new_leader_is_retriable_on_a_connection_without_errors(cluster):
+    """The batches before it may have failed at the former leader."""
+    topic = "changed"
+    cluster.servers[1].command("topic", "create", topic, "--replicas", "1")
+    eventually(lambda: topic in cluster.metadata().topics, 60, "the topic")
+    first = cluster.leader(topic)
+    server = cluster.servers[first % 3 + 1]
+    with Wire(cluster.servers[first]) as wire:
+        producer = producer_id(wire)
+        eventually(lambda: append(wire, topic, *producer, 0) == (NONE, 0), 60, "the first batch")
+    server.command("cluster", "move", topic, "0", "--to", str(first % 3 + 1), "--wait")
+    with Wire(server) as wire:
+        eventually(lambda: append(wire, topic, -1, -1, -1)[0] == NONE, 60, "that it leads")
+    with Wire(server) as wire:
+        assert append(wire, topic, *producer, 4)[0] == NOT_ENOUGH_REPLICAS
+        assert [append(wire, topic, *producer, at)[0] for at in (0, 2, 4)] == 3 * [NONE]
+    with Wire(server) as wire:
+        assert append(wire, topic, *producer, 8)[0] == OUT_OF_ORDER_SEQUENCE
+
+
 def test_a_new_producers_second_batch_does_not_overtake_its_first_at_a_new_leader(cluster):
     """librdkafka takes the success of a batch for that of the earlier ones too."""
     topic, values, reports = "overtaken", [b"0", b"1", b"2"], []

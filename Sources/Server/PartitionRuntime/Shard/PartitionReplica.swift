@@ -213,6 +213,12 @@ final class PartitionReplica: ShardReplica {
         }
     }
 
+    /// Whether the batches before one may have been refused by a former leader, on another connection.
+    private func followsLeaderChange(_ entry: Inbox.Entry) -> Bool {
+        guard let pipeline = entry.reply.pipeline, pipeline.round == nil else { return false }
+        return log.isFromEarlierTerm(producer: BatchHeader(reading: entry.buffer.bytes).producerID)
+    }
+
     /// Fails the batches that stay in the inbox, as on a full disk.
     func refuseWaiting(_ fault: Fault) {
         refuseUnadmitted(fault)
@@ -261,6 +267,11 @@ final class PartitionReplica: ShardReplica {
                 }
                 guard !isEarly(entry) else {
                     entry.reply.refuseAsEarly()
+                    continue
+                }
+                guard !followsLeaderChange(entry) else {
+                    // This begins a round, as the former leader's refusals could not.
+                    entry.reply.complete(.failure(.earlyBatch))
                     continue
                 }
                 // The gap may be a batch that a newer leader has stored.
