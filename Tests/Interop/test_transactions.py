@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Transactions of confluent-kafka, kafka-python and aiokafka on a standalone server."""
 
+import contextlib
 import re
 import subprocess
 import sys
@@ -17,7 +18,7 @@ from launcher import new_addresses
 from server import Server, eventually
 from transaction_clients import (
     FAILURES, READERS, ConfluentProducer, create, each_producer, read, stable_offset)
-from transaction_proxy import Proxy
+from transaction_proxy import CONSUMER_GROUP_HEARTBEAT, Proxy
 from transaction_wire import (
     GROUPS, INVALID_TXN_STATE, Transactor, aborted, ends, fetch_offset, settle)
 
@@ -198,6 +199,52 @@ def test_no_batch_overtakes_a_refused_one_that_reuses_numbers(server):
             assert (transactor.produce(topic, value), transactor.end(True)) == (NONE, NONE)
     settle(server, topic)
     assert read(server, topic) == ["one", "two"]
+
+
+def test_a_transaction_cannot_commit_for_a_partition_of_another_member(server):
+    """After a lost heartbeat, librdkafka lists its partitions without those of an assignment that
+    waits for a poll. It applies that one later, although the partitions have moved on."""
+    topic = create(server, partitions=2)
+    settings = {"group.id": topic, "group.protocol": "consumer", "enable.auto.commit": False,
+                "log_level": 0}
+    admin = AdminClient({"bootstrap.servers": server.kafka})
+
+    def assigned():
+        group = admin.describe_consumer_groups([topic])[topic]
+        members = [] if group.exception(SECONDS) else group.result().members
+        return sorted(len(member.assignment.topic_partitions) for member in members)
+
+    def has_partitions(consumer):
+        consumer.poll(0.05)
+        return consumer.assignment()
+
+    with Proxy([server]) as proxy, contextlib.ExitStack() as stack:
+        late, other = (
+            stack.enter_context(contextlib.closing(Consumer({"bootstrap.servers": at, **settings})))
+            for at in (proxy.kafka, server.kafka))
+        late.subscribe([topic])
+        eventually(lambda: assigned() == [2], SECONDS, "the first assignment")
+        other.subscribe([topic])
+        eventually(lambda: assigned() == [0, 1], SECONDS, "the revocation")
+        proxy.before_next[CONSUMER_GROUP_HEARTBEAT] = proxy.disconnect
+        [moved] = eventually(lambda: has_partitions(other), SECONDS, "the move")
+        producer = Producer({"bootstrap.servers": server.kafka, "transactional.id": topic})
+        producer.init_transactions(SECONDS)
+
+        def commit(consumer, partition):
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction(
+                [TopicPartition(topic, partition, 1)], consumer.consumer_group_metadata(), SECONDS)
+            producer.commit_transaction(SECONDS)
+
+        eventually(lambda: has_partitions(late), SECONDS, "an assignment")
+        with pytest.raises(KafkaException) as failure:
+            commit(late, moved.partition)
+        assert failure.value.args[0].txn_requires_abort()
+        producer.abort_transaction(SECONDS)
+        commit(late, 1 - moved.partition)
+        commit(other, moved.partition)
+        producer.close()
 
 
 def test_a_commit_goes_on_without_a_deleted_topic(server):

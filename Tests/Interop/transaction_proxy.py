@@ -9,6 +9,7 @@ import threading
 from kafka_wire import SECONDS
 
 PRODUCE, FETCH, OFFSET_FETCH, OFFSET_FOR_LEADER_EPOCH, END_TXN = 0, 1, 9, 23, 26
+CONSUMER_GROUP_HEARTBEAT = 68
 
 
 def frames(connection):
@@ -67,6 +68,10 @@ class Proxy:
             thread.join()
         for connection in self.listeners + connections:
             connection.close()
+
+    def disconnect(self):
+        for link in self.links:
+            hang_up(link.client)
 
     def has_reconnected(self):
         """Whether the client has opened a connection since a response was dropped."""

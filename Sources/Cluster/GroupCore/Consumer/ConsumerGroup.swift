@@ -110,6 +110,15 @@ struct ConsumerGroup: Sendable {
         return member.stored.target.filter { !members.isHeld($0) }
     }
 
+    /// Whether a member with the consumer protocol commits for a partition that another one holds.
+    ///
+    /// librdkafka may report a partition as released, and then apply an older assignment that has it.
+    func isForeign(_ entry: OffsetCommit.Entry, to member: ConsumerMember?) -> Bool {
+        guard let member, member.type == .consumer else { return false }
+        let partition = GroupPartition(topicID: entry.topicID, partition: entry.partition)
+        return members.isHeld(partition) && member.holding(partition) == nil
+    }
+
     /// Stores a member's releases, and takes its next step towards its target.
     mutating func reconcile(_ member: inout ConsumerMember) {
         guard !member.isReconciled(to: target.epoch) else { return }

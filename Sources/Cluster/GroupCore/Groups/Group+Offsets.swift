@@ -33,7 +33,12 @@ extension Group {
                 errors.append(verdict == .inUse ? .groupSubscribedToTopic : nil)
                 continue
             }
-            let error = member?.refusal(of: entry, in: request) ?? room.refusal(of: entry, in: self)
+            let isForeign =
+                transaction != nil && membership.consumer?.isForeign(entry, to: member) == true
+            let error =
+                isForeign
+                ? .illegalGeneration
+                : member?.refusal(of: entry, in: request) ?? room.refusal(of: entry, in: self)
             errors.append(error)
             guard error == nil else { continue }
             let partition = TopicPartition(topic: entry.topic, partition: entry.partition)
