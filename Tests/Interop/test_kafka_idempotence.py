@@ -216,7 +216,9 @@ def test_sequences_go_on_behind_a_crash(make_server):
     with Wire(server) as wire:
         for number in range(1, 6):
             assert append(wire, "sequences", producer, epoch, 2 * number) == (NONE, 2 * number)
-        assert append(wire, "sequences", producer, epoch, 14)[0] == OUT_OF_ORDER_SEQUENCE
+        # A restart begins a term, in which a gap is retriable until it stays.
+        codes = [append(wire, "sequences", producer, epoch, 14)[0] for _ in range(3)]
+        assert codes == 2 * [NOT_ENOUGH_REPLICAS] + [OUT_OF_ORDER_SEQUENCE]
         assert append(wire, "sequences", producer, epoch, 12) == (NONE, 12)
         # Nobody else gets the number of one who may still be there.
         assert producer_id(wire)[0] != producer
