@@ -110,13 +110,17 @@ struct ConsumerGroup: Sendable {
         return member.stored.target.filter { !members.isHeld($0) }
     }
 
-    /// Whether a member with the consumer protocol commits for a partition that another one holds.
+    /// Checks a member's commit for a partition.
     ///
-    /// librdkafka may report a partition as released, and then apply an older assignment that has it.
-    func isForeign(_ entry: OffsetCommit.Entry, to member: ConsumerMember?) -> Bool {
-        guard let member, member.type == .consumer else { return false }
+    /// A transaction must not commit for one that another member holds: librdkafka may report a
+    /// partition as released, and then apply an older assignment that has it.
+    func refusal(of entry: OffsetCommit.Entry, in request: OffsetCommit) -> GroupError? {
+        guard let member = members[request.memberID] else { return nil }
         let partition = GroupPartition(topicID: entry.topicID, partition: entry.partition)
-        return members.isHeld(partition) && member.holding(partition) == nil
+        let isForeign =
+            request.claim != nil && member.type == .consumer && members.isHeld(partition)
+            && member.holding(partition) == nil
+        return isForeign ? .illegalGeneration : member.refusal(of: entry, in: request)
     }
 
     /// Stores a member's releases, and takes its next step towards its target.

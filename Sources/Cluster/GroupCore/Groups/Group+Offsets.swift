@@ -14,7 +14,6 @@ extension Group {
             return turn.answer(id, .offsetCommit(OffsetCommit.Answer(errors: errors)))
         }
         withClassic(&turn) { $0.touch(request.memberID, &$1) }
-        let member = membership.consumer?.members[request.memberID]
         let now = turn.time.wallTime
         let expireTime = request.retention.map { retention in
             let (time, overflow) = now.rawValue.addingReportingOverflow(max(retention, 0))
@@ -33,12 +32,9 @@ extension Group {
                 errors.append(verdict == .inUse ? .groupSubscribedToTopic : nil)
                 continue
             }
-            let isForeign =
-                transaction != nil && membership.consumer?.isForeign(entry, to: member) == true
             let error =
-                isForeign
-                ? .illegalGeneration
-                : member?.refusal(of: entry, in: request) ?? room.refusal(of: entry, in: self)
+                membership.consumer?.refusal(of: entry, in: request)
+                ?? room.refusal(of: entry, in: self)
             errors.append(error)
             guard error == nil else { continue }
             let partition = TopicPartition(topic: entry.topic, partition: entry.partition)

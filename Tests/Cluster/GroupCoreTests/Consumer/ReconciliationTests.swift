@@ -113,6 +113,25 @@ struct ReconciliationTests {
         #expect(commit(1, 3) == stale)
     }
 
+    @Test(
+        "refuses a transaction's commit for another member's partition", arguments: [false, true])
+    mutating func foreignCommits(failsOver: Bool) {
+        driver.beginHandover()
+        func commit(_ partition: Int32) -> GroupError?? {
+            let id = driver.commit(1, in: TransactionIdentity(7), as: "a", 3, partition: partition)
+            return driver.committed(id)
+        }
+        driver.beat("a", owning: [0, 1])
+        // The next holder waits for the transaction's outcome when it fetches the offset.
+        #expect(commit(3) == .some(nil))
+        #expect(driver.beat("b")?.numbers == [2, 3])
+        if failsOver { driver.failOver() }
+        #expect(commit(3) == .illegalGeneration)
+        #expect(commit(0) == .some(nil))
+        let plain = driver.commit(as: "a", 3, partition: 3, to: 1)
+        #expect(driver.committed(plain) == .some(nil))
+    }
+
     @Test("holds answers for the log, and is unavailable until failed facts are stored")
     mutating func failedAppend() {
         driver.beginHandover()
