@@ -88,24 +88,39 @@ def test_a_gap_behind_a_retriable_error_is_retriable_until_it_stays(cluster):
         assert [append(wire, topic, *producer, at) for at in (2, 4)] == [(NONE, 2), (NONE, 4)]
 
 
-def test_a_gap_at_a_new_leader_is_retriable_on_a_connection_without_errors(cluster):
-    """The batches before it may have failed at the former leader."""
-    topic = "changed"
-    cluster.servers[1].command("topic", "create", topic, "--replicas", "1")
-    eventually(lambda: topic in cluster.metadata().topics, 60, "the topic")
-    first = cluster.leader(topic)
-    server = cluster.servers[first % 3 + 1]
-    with Wire(cluster.servers[first]) as wire:
-        producer = producer_id(wire)
-        eventually(lambda: append(wire, topic, *producer, 0) == (NONE, 0), 60, "the first batch")
-    server.command("cluster", "move", topic, "0", "--to", str(first % 3 + 1), "--wait")
-    with Wire(server) as wire:
-        eventually(lambda: append(wire, topic, -1, -1, -1)[0] == NONE, 60, "that it leads")
-    with Wire(server) as wire:
-        assert append(wire, topic, *producer, 4)[0] == NOT_ENOUGH_REPLICAS
-        assert [append(wire, topic, *producer, at)[0] for at in (0, 2, 4)] == 3 * [NONE]
-    with Wire(server) as wire:
-        assert append(wire, topic, *producer, 8)[0] == OUT_OF_ORDER_SEQUENCE
+def test_no_batch_overtakes_one_that_a_former_leader_has_refused(cluster):
+    """The new leader has seen no refusal, and a client may connect anew for each attempt."""
+    topic = cluster.create("changed")
+    former = cluster.servers[cluster.leader(topic)]
+
+    def codes(server, producer, *sequences):
+        found = []
+        for sequence in sequences:
+            with Wire(server) as wire:
+                found.append(append(wire, topic, *producer, sequence)[0])
+        return found
+
+    def successor():
+        return next((server for server in cluster.servers.values()
+                     if server is not former and codes(server, (-1, -1), -1) == [NONE]), None)
+
+    with Wire(former) as wire:
+        known, gapped, new, forgotten = (producer_id(wire) for _ in range(4))
+    for producer in (known, gapped):
+        eventually(lambda one=producer: codes(former, one, 0) == [NONE], 60, "a first batch")
+    former.crash()
+    try:
+        leader = eventually(successor, 60, "a new leader")
+        early = NOT_ENOUGH_REPLICAS
+        assert codes(leader, known, 4, 0, 2, 4, 8) == [early, *3 * [NONE], OUT_OF_ORDER_SEQUENCE]
+        assert codes(leader, gapped, 4, 6, 4) == [early, early, OUT_OF_ORDER_SEQUENCE]
+        assert codes(leader, new, 2, 4, 0, 2, 4) == [early, early, *3 * [NONE]]
+        assert codes(leader, forgotten, 20, 22, 20, 22) == [early, early, NONE, NONE]
+        values = [int(record.value) for record in CONFLUENT.read(leader, topic)]
+        assert values[-14:] == [*range(2, 6), *range(6), *range(20, 24)]
+    finally:
+        former.start()
+    cluster.wait_until_in_sync(topic)
 
 
 def test_a_new_producers_second_batch_does_not_overtake_its_first_at_a_new_leader(cluster):
@@ -164,8 +179,24 @@ def test_no_batch_overtakes_a_first_one_that_is_too_large(server, wire):
     assert codes == [(NONE, at) for at in range(0, 250, 50)]
 
 
+def check_overtaking_in_a_stream(server, topic):
+    client = Client(server.channel())
+    producer = client.producer_id()
+    first, second = (by_producer(batch([b"%d" % at]), producer, 0, at) for at in range(2))
+    corrupt = first[:-1] + bytes([first[-1] ^ 1])
+    requests = (clients.logs.ProduceStreamRequest(partition=clients.place(topic), encoded_batch=one)
+                for one in (corrupt, second, first, second))
+    answers = client.log.ProduceStream(requests, timeout=clients.SECONDS)
+    assert [answer.error.retryable for answer in answers] == [True, True, False, False]
+    assert client.read(topic) == [(0, b"0"), (1, b"1")]
+
+
+def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(server, topic):
+    check_overtaking_in_a_stream(server, topic)
+
+
 @pytest.mark.parametrize("is_leader", [True, False])
-def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(cluster, is_leader):
+def test_no_batch_of_a_grpc_stream_overtakes_one_in_a_cluster(cluster, is_leader):
     topic = f"streamed-{is_leader}"
     cluster.servers[1].command("topic", "create", topic, "--replicas", "1")
     eventually(lambda: topic in cluster.metadata().topics, 60, "the topic")
@@ -176,15 +207,7 @@ def test_no_batch_of_a_grpc_stream_overtakes_a_refused_first_one(cluster, is_lea
     with Wire(asked) as wire:
         eventually(lambda: any(row.leader_id == leader
                                for row in wire.ask(metadata([topic])).topics[0].partitions))
-    client = Client(asked.channel())
-    producer = client.producer_id()
-    first, second = (by_producer(batch([b"%d" % at]), producer, 0, at) for at in range(2))
-    corrupt = first[:-1] + bytes([first[-1] ^ 1])
-    requests = (clients.logs.ProduceStreamRequest(partition=clients.place(topic), encoded_batch=one)
-                for one in (corrupt, second, first, second))
-    answers = client.log.ProduceStream(requests, timeout=clients.SECONDS)
-    assert [answer.error.retryable for answer in answers] == [True, True, False, False]
-    assert client.read(topic) == [(0, b"0"), (1, b"1")]
+    check_overtaking_in_a_stream(asked, topic)
 
 
 def test_an_old_epoch_is_refused_and_a_new_one_begins_at_0(wire, topic):
@@ -216,9 +239,7 @@ def test_sequences_go_on_behind_a_crash(make_server):
     with Wire(server) as wire:
         for number in range(1, 6):
             assert append(wire, "sequences", producer, epoch, 2 * number) == (NONE, 2 * number)
-        # A restart begins a term, in which a gap is retriable until it stays.
-        codes = [append(wire, "sequences", producer, epoch, 14)[0] for _ in range(3)]
-        assert codes == 2 * [NOT_ENOUGH_REPLICAS] + [OUT_OF_ORDER_SEQUENCE]
+        assert append(wire, "sequences", producer, epoch, 14)[0] == OUT_OF_ORDER_SEQUENCE
         assert append(wire, "sequences", producer, epoch, 12) == (NONE, 12)
         # Nobody else gets the number of one who may still be there.
         assert producer_id(wire)[0] != producer

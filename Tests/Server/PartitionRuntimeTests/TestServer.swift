@@ -25,7 +25,8 @@ struct TestServer {
 
     init(
         _ fileSystem: any FileSystem, clock: BrokerClock = .system, isHeld: Bool = false,
-        hooks: ReplicaHooks = ReplicaHooks(), _ change: (inout StorageSettings) -> Void = { _ in }
+        hasPeers: Bool = false, hooks: ReplicaHooks = ReplicaHooks(),
+        _ change: (inout StorageSettings) -> Void = { _ in }
     ) throws {
         var settings = StorageSettings()
         settings.diskReserveBytes = 0
@@ -34,7 +35,7 @@ struct TestServer {
         let directory = try Self.directory(on: fileSystem)
         manager = try ReplicaManager(
             directory: directory, identity: NodeIdentity(store: directory.storeID),
-            hasPeers: false,
+            hasPeers: hasPeers,
             settings: settings, clock: clock, meters: ServerMeters(), traces: SpanRecorder(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, hooks: hooks)
         if !isHeld { manager.release() }

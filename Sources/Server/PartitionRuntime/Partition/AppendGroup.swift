@@ -32,8 +32,10 @@ struct AppendReply: Sendable {
         receiver.complete(place, with: outcome)
     }
 
-    /// Refuses the batch without beginning a round, so that its retry is recognized.
-    func refuseAsEarly() { receiver.complete(place, with: .failure(.earlyBatch)) }
+    func refuseAsEarly() {
+        pipeline?.noteEarlyBatch()
+        receiver.complete(place, with: .failure(.earlyBatch))
+    }
 }
 
 /// Appends to several partitions, of which each log thread learns in one command, when the value ends.

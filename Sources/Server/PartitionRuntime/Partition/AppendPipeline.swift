@@ -17,13 +17,17 @@ package final class AppendPipeline: Sendable {
 
     private let isRetried: @Sendable (Fault) -> Bool
     private let roundNumber = Atomic(0)
+    private let hasEarlyBatch = Atomic(false)
 
     /// - Parameter isRetried: Whether the protocol's clients send a batch again after a fault.
     package init(retrying isRetried: @escaping @Sendable (Fault) -> Bool) {
         self.isRetried = isRetried
     }
 
-    /// `nil` until the first retriable refusal.
+    /// Whether the client was ever told to send a batch again.
+    var hasRefusal: Bool { round != nil || hasEarlyBatch.load(ordering: .sequentiallyConsistent) }
+
+    /// `nil` until the first retriable refusal of a batch that was not early.
     var round: Round? {
         let number = roundNumber.load(ordering: .sequentiallyConsistent)
         return number == 0 ? nil : Round(number: number)
@@ -35,6 +39,9 @@ package final class AppendPipeline: Sendable {
         let next = Self.roundCount.add(1, ordering: .relaxed).newValue
         roundNumber.store(next, ordering: .sequentiallyConsistent)
     }
+
+    /// Notes the refusal of an early batch, which begins no round, so that its retry is recognized.
+    func noteEarlyBatch() { hasEarlyBatch.store(true, ordering: .sequentiallyConsistent) }
 }
 
 extension Fault {

@@ -11,13 +11,18 @@ internal import Replication
 ///
 /// So after a refusal in its ``AppendPipeline``, such a batch is refused too. Once the sequence
 /// numbers stop rising within a round, the producer has gone back to its oldest batch.
+///
+/// A leader does not see the refusals of other servers. So in a cluster the same holds until a producer
+/// has a batch in the term. Those attempts count across all pipelines without a round, since a client
+/// may connect anew for each one.
 struct EarlyBatches {
     /// The most entries; without its entry, a producer needs one more attempt.
     static let countMax = 8192
 
     private struct Key: Hashable {
-        var round: AppendPipeline.Round
+        var round: AppendPipeline.Round?
         var group: GroupID
+        var term: Term
         var producer: ProducerIdentity
     }
 
@@ -25,10 +30,14 @@ struct EarlyBatches {
     private var sequences: [Key: Int32] = [:]
 
     /// Whether a batch may follow one that its producer will send again; notes it if so.
-    mutating func isEarly(_ header: BatchHeader, of group: GroupID, in round: AppendPipeline.Round)
-        -> Bool
-    {
-        let key = Key(round: round, group: group, producer: header.producer)
+    mutating func isEarly(
+        _ header: BatchHeader, of group: GroupID, term: Term, in round: AppendPipeline.Round?
+    ) -> Bool {
+        // A new producer needs no entry, unless its next batches find this one waiting for admission.
+        if round == nil, header.baseSequence == 0, !header.attributes.isTransactional {
+            return false
+        }
+        let key = Key(round: round, group: group, term: term, producer: header.producer)
         let isEarly = header.baseSequence > sequences[key] ?? 0
         if sequences[key] == nil, sequences.count == Self.countMax {
             // Half stay, so that any number of producers make progress.

@@ -181,11 +181,18 @@ final class PartitionReplica: ShardReplica {
         return entries.filter { !isLate($0) }
     }
 
+    /// Whether an earlier batch of the producer may have been refused, here or by another server.
+    private func mayFollowRefusal(_ entry: Inbox.Entry) -> Bool {
+        let producer = BatchHeader(reading: entry.buffer.bytes).producerID
+        guard producer >= 0, let pipeline = entry.reply.pipeline else { return false }
+        return pipeline.hasRefusal
+            || partition.shard.hasPeers && !log.hasBatchInTerm(of: producer)
+    }
+
     /// Whether the log would take a batch although one before it was refused.
     private func mayOvertake(_ entry: Inbox.Entry) -> Bool {
-        guard entry.reply.pipeline?.round != nil, replica.raft.role == .leader else { return false }
-        let header = BatchHeader(reading: entry.buffer.bytes)
-        return header.producerID >= 0 && !log.knowsSequence(for: header)
+        mayFollowRefusal(entry) && replica.raft.role == .leader
+            && !log.knowsSequence(for: BatchHeader(reading: entry.buffer.bytes))
     }
 
     /// Fails the batches that could overtake a refused one, and returns the others.
@@ -205,18 +212,12 @@ final class PartitionReplica: ShardReplica {
     /// Whether a batch may be in flight behind one that its producer will send again.
     private func isEarly(_ entry: Inbox.Entry) -> Bool {
         let header = BatchHeader(reading: entry.buffer.bytes)
-        guard let round = entry.reply.pipeline?.round else { return false }
+        let round = entry.reply.pipeline?.round
         // A batch from before the last refusal tells nothing about the attempts after it.
         guard entry.reply.round == round else { return header.baseSequence > 0 }
         return partition.disk.earlyBatches.withLock {
-            $0.isEarly(header, of: partition.group, in: round)
+            $0.isEarly(header, of: partition.group, term: log.term, in: round)
         }
-    }
-
-    /// Whether the batches before one may have been refused by a former leader, on another connection.
-    private func followsLeaderChange(_ entry: Inbox.Entry) -> Bool {
-        guard let pipeline = entry.reply.pipeline, pipeline.round == nil else { return false }
-        return log.isFromEarlierTerm(producer: BatchHeader(reading: entry.buffer.bytes).producerID)
     }
 
     /// Fails the batches that stay in the inbox, as on a full disk.
@@ -265,13 +266,8 @@ final class PartitionReplica: ShardReplica {
                     entry.reply.complete(.failure(fault))
                     continue
                 }
-                guard !isEarly(entry) else {
+                guard !(mayFollowRefusal(entry) && isEarly(entry)) else {
                     entry.reply.refuseAsEarly()
-                    continue
-                }
-                guard !followsLeaderChange(entry) else {
-                    // This begins a round, as the former leader's refusals could not.
-                    entry.reply.complete(.failure(.earlyBatch))
                     continue
                 }
                 // The gap may be a batch that a newer leader has stored.

@@ -52,12 +52,10 @@ extension Log {
             || isUnaborted(at: window.batch(window.count - 1).baseOffset, of: header.producerID)
     }
 
-    /// Whether a producer's last batch is from before the present term.
-    package func isFromEarlierTerm(producer id: Int64) -> Bool {
-        guard let window = producers.window(of: id), window.count > 0,
-            let start = termHistory.terms.last
-        else { return false }
-        return window.batch(window.count - 1).baseOffset < start.offset
+    /// Whether the log knows a batch of a producer from the present term.
+    package func hasBatchInTerm(of producer: Int64) -> Bool {
+        guard let window = producers.window(of: producer), window.count > 0 else { return false }
+        return window.batch(window.count - 1).baseOffset >= termHistory.terms.last?.offset ?? .zero
     }
 
     /// Whether a start needs the state of producers or transactions.

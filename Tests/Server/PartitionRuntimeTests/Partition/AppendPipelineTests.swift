@@ -19,10 +19,13 @@ struct AppendPipelineTests {
         case failure(ErrorCode)
     }
 
-    private func withPartition(_ body: (Partition) async throws -> Void) async throws {
+    private func withPartition(
+        on disk: SimulatedFileSystem = SimulatedFileSystem(), hasPeers: Bool = false,
+        _ body: (Partition) async throws -> Void
+    ) async throws {
         var hooks = ReplicaHooks()
         hooks.judgeSchema = { [verdicts] _, _, _, _ in verdicts.all.last ?? .registered }
-        let server = try TestServer(SimulatedFileSystem(), hooks: hooks)
+        let server = try TestServer(disk, hasPeers: hasPeers, hooks: hooks)
         do {
             let settings = ["confluent.value.schema.validation": "true"]
             try await server.open("logs", partitionCount: 1, settings: settings)
@@ -121,6 +124,60 @@ struct AppendPipelineTests {
         }
     }
 
+    /// Sends each batch on a new connection.
+    private func send(apart sequences: [Int32], to partition: Partition) async -> [Outcome] {
+        var outcomes: [Outcome] = []
+        for sequence in sequences {
+            outcomes.append(await send(sequence, to: partition, in: AppendPipeline { _ in true }))
+        }
+        return outcomes
+    }
+
+    @Test("do not overtake a first batch that another server has refused", arguments: [0, 7])
+    func refusedElsewhere(first: Int32) async throws {
+        try await withPartition(hasPeers: true) { partition in
+            let outcomes = await send(
+                apart: [first + 1, first + 2, first, first + 1], to: partition)
+            #expect(outcomes == [.early, .early, .stored(at: Offset(0)), .stored(at: Offset(1))])
+        }
+    }
+
+    @Test(
+        "learn of a gap in a new term when it stays, or at once without peers",
+        arguments: [true, false])
+    func gapInNewTerm(hasPeers: Bool) async throws {
+        let (disk, gap) = (SimulatedFileSystem(), Outcome.failure(.outOfOrderSequence))
+        try await withPartition(on: disk, hasPeers: hasPeers) { partition in
+            #expect(await send(apart: [0, 2], to: partition) == [.stored(at: Offset(0)), gap])
+        }
+        try await withPartition(on: disk, hasPeers: hasPeers) { partition in
+            let first = hasPeers ? .early : gap
+            #expect(await send(apart: [2, 3, 2], to: partition) == [first, first, gap])
+        }
+    }
+
+    @Test("learn of no gap that an early batch has left")
+    func behindEarlyBatch() async throws {
+        try await withPartition(hasPeers: true) { partition in
+            #expect(await send(1, to: partition) == .early)
+            #expect(await send(0, to: partition) == .stored(at: Offset(0)))
+            #expect(await send(2, to: partition) == .early)
+            #expect(await send(1, to: partition) == .stored(at: Offset(1)))
+        }
+    }
+
+    @Test("are judged anew in each term")
+    func terms() {
+        var table = EarlyBatches()
+        let verdicts = [(1, 5), (1, 5), (1, 6), (2, 6)].map { (term: UInt64, sequence: Int32) in
+            let batch = batch(sequence)
+            return table.isEarly(
+                BatchHeader(reading: batch.bytes), of: TestServer.group(0),
+                term: Term(rawValue: term), in: nil)
+        }
+        #expect(verdicts == [true, false, false, true])
+    }
+
     private final class Receiver: AppendReceiver {
         let (outcomes, continuation) = AsyncStream<(Int, Outcome)>.makeStream()
 
@@ -176,7 +233,7 @@ struct AppendPipelineTests {
             func isEarly(_ id: Int) -> Bool {
                 let batch = batch(5, of: Int64(id))
                 return table.isEarly(
-                    BatchHeader(reading: batch.bytes), of: partition.group, in: round)
+                    BatchHeader(reading: batch.bytes), of: partition.group, term: .zero, in: round)
             }
             #expect((0..<EarlyBatches.countMax).allSatisfy(isEarly))
             #expect(isEarly(EarlyBatches.countMax))
