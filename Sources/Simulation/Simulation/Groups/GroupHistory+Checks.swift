@@ -100,9 +100,10 @@ extension GroupHistory {
             throw Violation("a commit of \(commit.memberID) was taken, whom another replaced")
         }
         for entry in commit.entries {
-            let candidates = models[group].partitions[Int(entry.partition)].candidates
-            let place = candidates.firstIndex { $0.value == entry.offset.rawValue } ?? 0
-            guard place == 0 || sabotage == .answersBeforeDurable else {
+            let partition = models[group].partitions[Int(entry.partition)]
+            let place = partition.candidates.firstIndex { $0.value == entry.offset.rawValue } ?? 0
+            let isDurable = place == 0 || partition.lastWritten == entry.offset.rawValue
+            guard isDurable || sabotage == .answersBeforeDurable else {
                 throw Violation("\(entry.offset) was acknowledged before it was durable")
             }
             if sabotage == .answersBeforeDurable {

@@ -149,9 +149,10 @@ extension GroupHistory {
                 if let removal = models[number].unsettledRemoval, removal <= append.token {
                     models[number].unsettledRemoval = nil
                 }
-            case .offset(let group, let partition, _):
-                models[Self.number(group)].partitions[Int(partition.partition)]
-                    .settle(append.token)
+            case .offset(let group, let partition, let committed):
+                let (number, place) = (Self.number(group), Int(partition.partition))
+                models[number].partitions[place].settle(append.token)
+                models[number].partitions[place].lastWritten = committed?.offset.rawValue
             // These histories have no transactions, and only classic members.
             case .pending, .consumerGroup, .consumerMember, .shareState: break
             }

@@ -14,6 +14,8 @@ struct GroupModel: Sendable {
 
         /// The first value is known to be durable; the others are being written.
         var candidates = [Candidate(value: nil, token: nil)]
+        /// The value of the last durable append, which a repeated request may be writing again.
+        var lastWritten: Int64?
 
         /// Notes that an append is durable: earlier values must not be read any more.
         mutating func settle(_ token: AppendToken) {
