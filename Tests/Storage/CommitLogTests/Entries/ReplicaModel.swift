@@ -36,8 +36,6 @@ struct ReplicaModel {
     private var ticket: SyncTicket?
     /// The index of the truncation in progress.
     private var cut: LogIndex?
-    /// The first entry that was never deleted; a crash may bring earlier ones back, but not their producer.
-    private var firstUndeleted = LogIndex.zero
     private(set) var trace: [String] = []
     private(set) var steps = 0
 
@@ -89,7 +87,6 @@ struct ReplicaModel {
                 try crash(keepingCache: false)
             }
             try compare()
-            firstUndeleted = max(min(firstUndeleted, lastIndex.next), log.firstIndex)
         }
     }
 
@@ -188,7 +185,7 @@ struct ReplicaModel {
         for (number, entry) in entries.enumerated().reversed() where entry.kind == .batch {
             let header = entry.payload.withBytes { BatchHeader(reading: $0) }
             guard header.producerID >= 0 else { continue }
-            let isThere = base.advanced(by: number + 1) >= firstUndeleted
+            let isThere = base.advanced(by: number + 1) >= log.firstIndex
             return (
                 header.baseSequence + header.recordCount,
                 isThere
