@@ -236,6 +236,14 @@ def test_chaos_without_its_faults_is_no_pass(ci, tmp_path, output, is_recorded):
     assert ("features" in passes.read_text()) == is_recorded
 
 
+def test_all_features_pass_only_after_an_hour(ci, tmp_path):
+    passes = write_passes(ci, tmp_path, "abc", features=None)
+    assert ci("soak features", SOAK_MINUTES="59")[0] == 0
+    assert "features" not in passes.read_text()
+    assert ci("soak features", SEED="7")[2][-1] == "SEED=7 chaos --minutes 60 --all-features"
+    assert "features" in passes.read_text()
+
+
 def test_a_soak_keeps_the_logs_of_other_stages(ci, tmp_path):
     ci("soak model", FAIL="^check-model")
     assert ci("soak repairs")[0] == 0
