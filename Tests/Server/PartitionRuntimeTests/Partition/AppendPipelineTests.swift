@@ -178,6 +178,18 @@ struct AppendPipelineTests {
         #expect(verdicts == [true, false, false, true])
     }
 
+    @Test("may follow a transaction's first batch while that waits for admission")
+    func behindAdmission() {
+        var table = EarlyBatches()
+        let verdicts = (0...1).map { (sequence: Int32) in
+            let batch = batch(sequence)
+            var header = BatchHeader(reading: batch.bytes)
+            header.attributes = header.attributes.with(isTransactional: true)
+            return table.isEarly(header, of: TestServer.group(0), term: .zero, in: nil)
+        }
+        #expect(verdicts == [false, false])
+    }
+
     private final class Receiver: AppendReceiver {
         let (outcomes, continuation) = AsyncStream<(Int, Outcome)>.makeStream()
 
