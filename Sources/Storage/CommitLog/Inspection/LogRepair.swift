@@ -66,7 +66,7 @@ public struct LogRepair {
         guard !recovery.report.damages.isEmpty else { return report }
         try onDisk { () throws(FileError) in
             try recovery.survey.removeSuperseded()
-            try drop(ProducerSnapshot.name)
+            for name in ProducerSnapshot.names { try drop(name) }
             try drop(CleaningState.name)
             try putAside()
             for (number, found) in recovery.found.enumerated() {

@@ -41,14 +41,6 @@ struct EnvelopeWalk {
         return nil
     }
 
-    /// The next batch's frame header and batch header; `nil` at the segment's end.
-    ///
-    /// The batch header is not verified.
-    mutating func nextBatchHeader() throws(LogError) -> (FrameHeader, BatchHeader)? {
-        guard let frame = try nextBatch() else { return nil }
-        return try batchHeader(of: frame).map { (frame, $0) }
-    }
-
     /// The unverified header of the batch that was just returned; `nil` if it is cut short.
     func batchHeader(of frame: FrameHeader) throws(LogError) -> BatchHeader? {
         let payload = position - UInt64(frame.payloadLength)

@@ -123,6 +123,7 @@ extension Log {
                     // less.
                     checkpointIsDue = true
                 }
+                if hasCutSnapshot { removeCutSnapshot(after: ticket) }
             }
         }
     }

@@ -22,7 +22,6 @@ extension Log {
             // A lower checkpoint would drop the evidence that the damaged entries existed.
             throw .damaged(damage(of: region))
         }
-        var changesProducers = producers.isEmpty ? false : try tailHasProducers(from: cut)
         let header: StoreHeader
         do throws(FileError) {
             try syncKept(cut)
@@ -33,6 +32,7 @@ extension Log {
             throw .failed(error)
         }
         if vouchedIndex > index.next { try writeLowerCheckpoint() }
+        let keptProducers = try saveProducers(at: cut, after: index)
         let builder: IndexBuilder
         do throws(FileError) {
             try removeSegments(behind: cut.number)
@@ -51,9 +51,8 @@ extension Log {
         nextOffset = cut.offset
         let wasDamaged = awaitsRewrite
         regions.removeAll { $0.first > index }
-        if transactions.truncate(after: index) || mirrorEntry?.index ?? .zero > index {
-            changesProducers = true
-        }
+        producers = keptProducers
+        transactions.truncate(after: index)
         noteDamages()
         noteTruncation()
         // By this checkpoint a start tells the store from a copy with the removed entries.
@@ -61,7 +60,7 @@ extension Log {
         do throws(LogError) {
             if termHistory.truncate(after: index) { termHistory = try recoverTermHistory() }
             resumeStates()
-            if changesProducers { try recoverProducers(withTransactions: false) }
+            try producerRecovery(from: segments, before: nextIndex).checkSnapshots()
             if wasDamaged { settleTransactions() }
         } catch {
             if case .file(let error) = error { state = .failed(error) }
@@ -100,20 +99,6 @@ extension Log {
         return Cut(
             number: number, segment: segment, position: found.position,
             offset: found.frame.baseOffset)
-    }
-
-    /// Whether the removed entries include a batch of an idempotent producer.
-    private func tailHasProducers(from cut: Cut) throws(LogError) -> Bool {
-        let reader = entryReader()
-        for number in cut.number...closed.count {
-            var walk = EnvelopeWalk(
-                reader.segment(number),
-                from: number == cut.number ? cut.position : UInt64(StoreHeader.size))
-            while let (_, header) = try walk.nextBatchHeader() {
-                if header.isOfProducer { return true }
-            }
-        }
-        return false
     }
 
     /// Syncs everything before the cut, so that a checkpoint may cover it.
@@ -218,18 +203,5 @@ extension Log {
         try TermHistoryRecovery(
             directory: directory, fileSystem: fileSystem, segments: segments
         ).run()
-    }
-
-    /// Derives the producers from the files again, and removes a snapshot of entries that are gone.
-    func recoverProducers(withTransactions: Bool) throws(LogError) {
-        let found = try ProducerRecovery(
-            directory: directory, group: group, fileSystem: fileSystem, segments: segments,
-            nextIndex: nextIndex, checkpoint: lastCheckpoint, termHistory: termHistory,
-            limits: settings.producerLimits, now: producerTime, refusesDamage: withTransactions
-        ).run(settlingThrough: commitIndex)
-        producers = found.producers
-        if withTransactions { transactions = found.transactions }
-        settleTransactions()
-        producerTime = producers.latestUse ?? producerTime
     }
 }

@@ -131,6 +131,8 @@ public final class Log {
     var durableLogStart = Offset.zero
     /// The idempotent producers, as of the last frame.
     var producers: ProducerTable
+    /// Whether the file ``ProducerSnapshot/cutName`` may exist.
+    var hasCutSnapshot: Bool
     /// `nil` unless the producers count against the limit of a server.
     var producerShare: ProducerShare?
     /// The transactions, as of the last frame.
@@ -182,8 +184,7 @@ public final class Log {
         closed = result.closed
         active = result.active
         salts = result.salts
-        nextOffset = result.nextOffset
-        nextIndex = result.nextIndex
+        (nextOffset, nextIndex) = (result.nextOffset, result.nextIndex)
         clock = now
         tail = UncommittedTail(firstIndex: result.nextIndex)
         let segments =
@@ -207,6 +208,7 @@ public final class Log {
         checkpointSequence = result.checkpointSequence
         localStart = max(result.logStartOffset, termHistory.committedStart)
         lastCheckpoint = result.checkpoint
+        hasCutSnapshot = recovery.survey.hasCutSnapshot
         highWatermark = result.durableOffset
 
         let staleCount = result.countBelowHoles(in: segments, logStart: localStart, settings)

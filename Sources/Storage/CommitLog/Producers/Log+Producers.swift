@@ -49,13 +49,13 @@ extension Log {
             producerTime.milliseconds(since: window.lastUse) <= producers.limits.expiry
         else { return false }
         return !header.attributes.isTransactional
-            || isUnaborted(at: window.batch(window.count - 1).baseOffset, of: header.producerID)
+            || isUnaborted(at: window.newest.baseOffset, of: header.producerID)
     }
 
     /// Whether the log knows a batch of a producer from the present term.
     package func hasBatchInTerm(of producer: Int64) -> Bool {
         guard let window = producers.window(of: producer), window.count > 0 else { return false }
-        return window.batch(window.count - 1).baseOffset >= termHistory.terms.last?.offset ?? .zero
+        return window.newest.baseOffset >= termHistory.terms.last?.offset ?? .zero
     }
 
     /// Whether a start needs the state of producers or transactions.
@@ -79,24 +79,96 @@ extension Log {
     /// retention needs the checkpoints to free space. `docs/internals/formats.md` describes the
     /// cost.
     static func write(
-        _ snapshot: ProducerSnapshot, in directory: String, on fileSystem: any FileSystem
+        _ snapshot: ProducerSnapshot, as name: String = ProducerSnapshot.name, in directory: String,
+        on fileSystem: any FileSystem
     ) throws(FileError) {
+        let path = directory + "/" + name + ProducerSnapshot.newSuffix
         do throws(FileError) {
-            try replaceProducers(snapshot.encoded, in: directory, on: fileSystem)
+            if try fileSystem.status(of: path) != nil { try fileSystem.remove(path) }
+            let file = try fileSystem.open(path, .create)
+            try file.write(snapshot.encoded, at: 0)
+            try file.sync()
+            try fileSystem.rename(path, to: directory + "/" + name)
+            try fileSystem.syncDirectory(directory)
         } catch {
             if error.reason != .noSpace { throw error }
         }
     }
 
-    private static func replaceProducers(
-        _ bytes: [UInt8], in directory: String, on fileSystem: any FileSystem
-    ) throws(FileError) {
-        let path = directory + "/" + ProducerSnapshot.newName
-        if try fileSystem.status(of: path) != nil { try fileSystem.remove(path) }
-        let file = try fileSystem.open(path, .create)
-        try file.write(bytes, at: 0)
-        try file.sync()
-        try fileSystem.rename(path, to: directory + "/" + ProducerSnapshot.name)
-        try fileSystem.syncDirectory(directory)
+    /// Derives the producers and the transactions from the files again, after a repair.
+    func recoverProducers() throws(LogError) {
+        var recovery = producerRecovery(from: segments, before: nextIndex)
+        recovery.refusesDamage = true
+        (producers, transactions) = try recovery.run(settlingThrough: commitIndex)
+        settleTransactions()
+        producerTime = producers.latestUse ?? producerTime
+    }
+
+    /// Returns the producers as of a cut, and saves them if a replay could miss deleted batches.
+    ///
+    /// That snapshot fits the log both before and after the truncation.
+    func saveProducers(at cut: Cut, after index: LogIndex) throws(LogError) -> ProducerTable {
+        do throws(LogError) {
+            let table = try producers(at: cut, after: index)
+            guard localStart > .zero, !table.isEmpty, !awaitsRewrite else { return table }
+            var snapshot = ProducerSnapshot(
+                group: group, segment: cut.segment.baseOffset, position: cut.position,
+                nextIndex: index.next, nextOffset: cut.offset,
+                lastTerm: termHistory.term(at: index),
+                table: table, transactions: transactions)
+            snapshot.transactions.truncate(after: index)
+            hasCutSnapshot = true
+            try onDisk { () throws(FileError) in
+                try Self.write(
+                    snapshot, as: ProducerSnapshot.cutName, in: directory, on: fileSystem)
+            }
+            return table
+        } catch {
+            guard case .file(let cause) = error else { throw error }
+            state = .failed(cause)
+            throw .failed(cause)
+        }
+    }
+
+    private func producers(at cut: Cut, after index: LogIndex) throws(LogError) -> ProducerTable {
+        // A mirror's mark may have made the table forget all producers.
+        let removesMark = mirrorEntry?.index ?? .zero > index
+        guard removesMark || producers.hasBatch(from: cut.offset) else { return producers }
+        var kept = Array(segments[...cut.number])
+        kept[cut.number].size = cut.position
+        // A crash brings a segment back until its removal is durable. None of these precedes a missing
+        // one, since opening the log has synced the removal of those.
+        let leaving = removable.filter { $0.end > durableLogStart }.map(\.segment)
+        var recovery = producerRecovery(from: leaving + kept, before: index.next)
+        recovery.readOnlyEnd = cut.offset
+        let replayed = try recovery.run(settlingThrough: commitIndex).producers
+        return removesMark ? replayed : producers.truncated(at: cut.offset, refilledFrom: replayed)
+    }
+
+    /// Removes the snapshot of a truncation, if the checkpoint of a later sync does not need it.
+    func removeCutSnapshot(after ticket: SyncTicket) {
+        do throws(FileError) {
+            if ticket.checkpoint?.hasProducers == true {
+                // The sync has written no snapshot if the disk is full, or the log is damaged.
+                // After a failed read, the next checkpoint tries again.
+                let saved = try? ProducerSnapshot.read(
+                    in: directory, on: fileSystem, group: group, limits: settings.producerLimits)
+                guard let saved, let wanted = ticket.producers,
+                    (saved.nextIndex, saved.lastTerm) == (wanted.nextIndex, wanted.lastTerm)
+                else { return }
+            }
+            hasCutSnapshot = false
+            try fileSystem.remove(directory + "/" + ProducerSnapshot.cutName)
+        } catch {
+            if error.reason != .notFound { state = .failed(error) }
+        }
+    }
+
+    /// The recovery of an open log's producers from its first segments.
+    func producerRecovery(from segments: [Segment], before next: LogIndex) -> ProducerRecovery {
+        ProducerRecovery(
+            directory: directory, group: group, fileSystem: fileSystem,
+            segments: segments, nextIndex: next, checkpoint: lastCheckpoint,
+            termHistory: termHistory, limits: settings.producerLimits, now: producerTime)
     }
 }

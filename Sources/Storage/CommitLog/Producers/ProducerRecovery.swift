@@ -25,7 +25,7 @@ struct ProducerRecovery {
     let limits: ProducerTable.Limits
     /// The last use of all producers in frames, unless there is a snapshot: then its latest one.
     let now: Timestamp
-    /// The end of a log that takes no entries because of damage, and whose files stay as they are.
+    /// The end of a log whose files stay as they are: a damaged one, or one that is about to be truncated.
     var readOnlyEnd: Offset?
     /// Whether unknown damage that may hide a marker is an error, so that the log is copied from another replica.
     var refusesDamage = false
@@ -40,7 +40,7 @@ struct ProducerRecovery {
     ///
     /// - Parameter committed: An entry that is known to be committed.
     func run(settlingThrough committed: LogIndex) throws(LogError) -> Tables {
-        let snapshot = try onDisk { () throws(FileError) in try readSnapshot() }
+        let snapshot = try checkSnapshots()
         var tables = (producers: ProducerTable(limits: limits), transactions: TransactionTable())
         var start = Start(segment: .zero, position: 0, index: .zero)
         var recent = Offset.zero
@@ -95,15 +95,24 @@ struct ProducerRecovery {
         return segments[first].baseOffset
     }
 
-    private func readSnapshot() throws(FileError) -> ProducerSnapshot? {
+    /// Removes the snapshots that do not fit the log, and returns the latest one that does.
+    @discardableResult
+    func checkSnapshots() throws(LogError) -> ProducerSnapshot? {
+        let found = try onDisk { () throws(FileError) in
+            try ProducerSnapshot.names.map(readSnapshot)
+        }
+        return found.compactMap { $0 }.max { $0.nextIndex < $1.nextIndex }
+    }
+
+    private func readSnapshot(_ name: String) throws(FileError) -> ProducerSnapshot? {
         let found = try ProducerSnapshot.read(
-            in: directory, on: fileSystem, group: group, limits: limits)
+            name, in: directory, on: fileSystem, group: group, limits: limits)
         guard let snapshot = found else { return nil }
         guard fits(snapshot) else {
             guard readOnlyEnd == nil else { return nil }
             // Remove a snapshot that is ahead of the log, since it would look valid once the log
             // has grown.
-            try fileSystem.remove(directory + "/" + ProducerSnapshot.name)
+            try fileSystem.remove(directory + "/" + name)
             try fileSystem.syncDirectory(directory)
             return nil
         }
@@ -244,7 +253,7 @@ struct ProducerRecovery {
 extension ProducerSnapshot {
     /// Reads the snapshot of a log; `nil` if it is missing or damaged.
     static func read(
-        in directory: String, on fileSystem: any FileSystem, group: UInt64,
+        _ name: String = name, in directory: String, on fileSystem: any FileSystem, group: UInt64,
         limits: ProducerTable.Limits
     ) throws(FileError) -> ProducerSnapshot? {
         let path = directory + "/" + name

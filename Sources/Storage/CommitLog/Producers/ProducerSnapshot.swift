@@ -27,11 +27,16 @@ internal import Records
 /// producers too; it is written only if that is not empty.
 ///
 /// The snapshot is written after the entries it covers are synced, and before the checkpoint that
-/// needs it, so it is never ahead of the log unless the disk lost synced data. If it is behind,
+/// needs it, so only a truncation or the loss of synced data puts it ahead of the log. If it is behind,
 /// recovery also reads the frames after its position.
 struct ProducerSnapshot: Sendable {
     static let name = "producers"
-    static let newName = "producers.new"
+    /// The snapshot as of a truncation, kept until the next checkpoint.
+    ///
+    /// It has its own file because a running sync may still write one with the removed entries.
+    static let cutName = "producers.cut"
+    static let names = [name, cutName]
+    static let newSuffix = ".new"
     private static let magicValue: UInt32 = 0x4357_5053
     private static let headerSize = 52
     private static let producerSizeMax = 19 + ProducerWindow.batchesMax * 16

@@ -71,6 +71,26 @@ struct ProducerTable: Sendable {
         places[id].map { slots[Int($0)].window }
     }
 
+    /// Whether a producer has a batch at or after an offset.
+    func hasBatch(from offset: Offset) -> Bool {
+        var isFound = false
+        visit { isFound = isFound || $1.newest.baseOffset >= offset }
+        return isFound
+    }
+
+    /// The table without the batches from an offset on.
+    ///
+    /// - Parameter replayed: The table by the frames before that offset.
+    func truncated(at offset: Offset, refilledFrom replayed: ProducerTable) -> ProducerTable {
+        var table = ProducerTable(limits: limits)
+        visit { id, window in
+            var window = window
+            window.truncate(at: offset, refillingFrom: replayed.window(of: id))
+            if window.count > 0 { table.linkNewest(table.insert(id, window)) }
+        }
+        return table
+    }
+
     /// Checks a batch; an unknown producer may start with any sequence number.
     func judge(_ header: BatchHeader) -> ProducerVerdict {
         guard let place = places[header.producerID] else { return .new }

@@ -38,6 +38,9 @@ struct ProducerWindow: Sendable {
         return places[number]
     }
 
+    /// The last batch.
+    var newest: Batch { batch(count - 1) }
+
     /// Whether the batch at an offset is one of these.
     func hasBatch(at offset: Offset) -> Bool {
         (0..<count).contains { places[$0].baseOffset == offset }
@@ -90,6 +93,22 @@ struct ProducerWindow: Sendable {
                 baseOffset: baseOffset),
             batchesMax: batchesMax)
         lastUse = now
+    }
+
+    /// Removes the batches from an offset on, which may leave none.
+    ///
+    /// - Parameter replayed: The window by the frames before that offset. It only supplies the batches
+    ///   that the removed ones displaced, since frames may be deleted or damaged.
+    mutating func truncate(at offset: Offset, refillingFrom replayed: ProducerWindow?) {
+        guard newest.baseOffset >= offset else { return }
+        var kept = (0..<count).map(batch).filter { $0.baseOffset < offset }
+        if let replayed, kept.isEmpty || replayed.epoch == epoch {
+            let end = kept.first?.baseOffset ?? offset
+            kept = (0..<replayed.count).map(replayed.batch).filter { $0.baseOffset < end } + kept
+            epoch = replayed.epoch
+        }
+        count = 0
+        for batch in kept { add(batch) }
     }
 
     /// Adds a batch as the newest one.

@@ -141,7 +141,7 @@ extension Log {
         termHistory = try recoverTermHistory()
         resumeStates()
         resumeStarts()
-        try recoverProducers(withTransactions: true)
+        try recoverProducers()
         checkpointIsDue = true
     }
 

@@ -28,10 +28,11 @@ struct LogSurvey {
     var superseded: [Offset] = []
     var checkpoint = Checkpoint.Content.none
     let hasCleaningState: Bool
+    let hasCutSnapshot: Bool
 
     private static let temporaryNames = [
         SegmentName.rewritten, SegmentName.newCheckpoint, SegmentName.cleaning,
-        CleaningState.newName,
+        CleaningState.newName, ProducerSnapshot.cutName + ProducerSnapshot.newSuffix,
     ]
 
     /// Reads the headers of all stores and the checkpoint; changes nothing.
@@ -43,6 +44,7 @@ struct LogSurvey {
         self.fileSystem = fileSystem
         let names = try onDisk { () throws(FileError) in try fileSystem.list(directory) }
         hasCleaningState = names.contains(CleaningState.name)
+        hasCutSnapshot = names.contains(ProducerSnapshot.cutName)
         var bases: [Offset] = []
         for name in names {
             if let base = SegmentName.base(of: name, suffix: SegmentName.storeSuffix) {

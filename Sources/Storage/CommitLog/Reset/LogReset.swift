@@ -117,7 +117,8 @@ enum LogReset {
             SegmentName.storeSuffix, SegmentName.indexSuffix, SegmentName.timeIndexSuffix,
         ]
         let names = [
-            SegmentName.checkpoint, ProducerSnapshot.name, ProducerSnapshot.newName,
+            SegmentName.checkpoint, ProducerSnapshot.name, ProducerSnapshot.cutName,
+            ProducerSnapshot.name + ProducerSnapshot.newSuffix,
             TermHistoryRecovery.name, TermHistoryRecovery.newName, SegmentName.rewritten,
             SegmentName.newCheckpoint, CleaningState.name,
         ]

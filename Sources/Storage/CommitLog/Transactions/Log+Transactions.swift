@@ -28,7 +28,7 @@ extension Log {
             found.append(
                 ProducerDescription(
                     producer: ProducerIdentity(id: id, epoch: window.epoch),
-                    lastSequence: window.batch(window.count - 1).lastSequence,
+                    lastSequence: window.newest.lastSequence,
                     idleMilliseconds: max(0, producerTime.milliseconds(since: window.lastUse)),
                     open: transactions.openEntry(of: id).map { ($0.transaction, $0.offset) }))
         }

@@ -115,18 +115,16 @@ struct TransactionTable: Sendable, Equatable {
         if count > 0 { ended.removeFirst(count) }
     }
 
-    /// Reverts the entries after an index; returns whether any was noted.
-    @discardableResult
-    mutating func truncate(after last: LogIndex) -> Bool {
+    /// Reverts the entries after an index.
+    mutating func truncate(after last: LogIndex) {
         guard entries.contains(where: { max($0.index, $0.end?.index ?? .zero) > last }) else {
-            return false
+            return
         }
         entries.removeAll { $0.index > last }
         for place in entries.indices where entries[place].end?.index ?? .zero > last {
             entries[place].end = nil
         }
         index()
-        return true
     }
 
     /// Forgets the aborted transactions before an offset, whose records are gone for good.

@@ -36,6 +36,8 @@ struct ReplicaModel {
     private var ticket: SyncTicket?
     /// The index of the truncation in progress.
     private var cut: LogIndex?
+    /// The offsets of the producer's batches that it cannot repeat, since it has sent five later ones.
+    private var displaced: Set<Offset> = []
     private(set) var trace: [String] = []
     private(set) var steps = 0
 
@@ -145,7 +147,7 @@ struct ReplicaModel {
         }
         if chance(50) {
             let (sequence, last) = producerState()
-            if let last, chance(40) {
+            if let last, last.offset < log.segments[0].baseOffset || chance(40) {
                 // Send the last batch again: the log must detect the duplicate.
                 let again = ProducerHarness.batch(
                     sequence: last.sequence, count: last.count, size: 3)
@@ -157,6 +159,9 @@ struct ReplicaModel {
             }
             let count = Int.random(in: 1...3, using: &generator)
             batches.append(ProducerHarness.batch(sequence: sequence, count: count, size: 3))
+            let offsets = producerBatches.map(\.header.baseOffset)
+            displaced.formIntersection(offsets)
+            displaced.formUnion(offsets.dropLast(ProducerWindow.batchesMax - 1))
         }
         note("append \(batches.count) batches of term \(term) behind \(lastIndex)")
         let result = log.append(batches, now: now)
@@ -182,17 +187,21 @@ struct ReplicaModel {
     private func producerState() -> (
         next: Int32, last: (sequence: Int32, count: Int, offset: Offset)?
     ) {
-        for (number, entry) in entries.enumerated().reversed() where entry.kind == .batch {
+        guard let (index, header) = producerBatches.last else { return (0, nil) }
+        let isKnown = index >= log.firstIndex || !displaced.contains(header.baseOffset)
+        return (
+            header.baseSequence + header.recordCount,
+            isKnown ? (header.baseSequence, Int(header.recordCount), header.baseOffset) : nil
+        )
+    }
+
+    /// The producer's batches, including those that retention removed.
+    private var producerBatches: [(index: LogIndex, header: BatchHeader)] {
+        entries.enumerated().compactMap { number, entry in
+            guard entry.kind == .batch else { return nil }
             let header = entry.payload.withBytes { BatchHeader(reading: $0) }
-            guard header.producerID >= 0 else { continue }
-            let isThere = base.advanced(by: number + 1) >= log.firstIndex
-            return (
-                header.baseSequence + header.recordCount,
-                isThere
-                    ? (header.baseSequence, Int(header.recordCount), header.baseOffset) : nil
-            )
+            return header.producerID >= 0 ? (base.advanced(by: number + 1), header) : nil
         }
-        return (0, nil)
     }
 
     private mutating func appendControl() throws {
