@@ -12,8 +12,8 @@ internal import Records
 /// neither                                   ──▶ all frames; for producers, those that are not expired
 /// ```
 ///
-/// Reads only frame headers, batch headers, `begin` entries and markers; recovery has verified them, or
-/// the checkpoint covers them.
+/// Reads only frame headers, batch headers, `begin` entries and markers. A batch header has no checksum of
+/// its own, so the whole batch is verified unless the header continues the state.
 struct ProducerRecovery {
     let directory: String
     let group: UInt64
@@ -27,7 +27,7 @@ struct ProducerRecovery {
     let now: Timestamp
     /// The end of a log whose files stay as they are: a damaged one, or one that is about to be truncated.
     var readOnlyEnd: Offset?
-    /// Whether unknown damage that may hide a marker is an error, so that the log is copied from another replica.
+    /// Whether unknown damage that may change the state is an error, so that the log is copied from another replica.
     var refusesDamage = false
     /// The longest time, in milliseconds, that may pass between two segments.
     ///
@@ -172,16 +172,21 @@ struct ProducerRecovery {
                 noteLoss(before: frame.index, frame.baseOffset, tables.transactions)
                 (index, offset) = (frame.nextIndex, frame.endOffset)
                 if frame.kind == .state { try Self.note(state: frame, of: walk, in: &tables) }
-                let header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
+                let isRecent = segment.baseOffset >= recent
+                var header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
+                if header?.continues(tables, in: frame, checksSequence: isRecent) == false,
+                    try walk.payload(of: frame) == nil
+                {
+                    try refuseDamage(of: "a batch header", in: segment, at: walk.position)
+                    header = nil
+                }
                 if try !Self.note(frame, header, of: walk, in: &tables.transactions, &lost) {
                     try noteDamage(in: segment, at: walk.position, tables.transactions)
                     lost.noteLoss(
                         entryCount: 1, offsetCount: frame.recordCount, in: tables.transactions)
                 }
                 tables.transactions.settle(through: committed)
-                guard let header, header.isOfProducer, segment.baseOffset >= recent else {
-                    continue
-                }
+                guard let header, header.isOfProducer, isRecent else { continue }
                 tables.producers.note(header, at: frame.baseOffset, now: now) {
                     [transactions = tables.transactions] in transactions.openEntry(of: $0) != nil
                 }
@@ -200,11 +205,18 @@ struct ProducerRecovery {
     private func noteDamage(in segment: Segment, at position: UInt64, _ table: TransactionTable)
         throws(LogError)
     {
-        guard refusesDamage, table.openCount > 0 else { return }
+        guard table.openCount > 0 else { return }
+        try refuseDamage(of: "a transaction marker", in: segment, at: position)
+    }
+
+    private func refuseDamage(of part: String, in segment: Segment, at position: UInt64)
+        throws(LogError)
+    {
+        guard refusesDamage else { return }
         throw .damaged(
             Damage(
                 offsets: 0..<0, path: segment.store.path, position: position,
-                reason: "a transaction marker may be damaged"))
+                reason: "\(part) may be damaged"))
     }
 
     /// Forgets the producers of a mirror's source, if the state says so.
@@ -219,6 +231,8 @@ struct ProducerRecovery {
     }
 
     /// Notes an entry's part in a transaction; returns `false` for a damaged `begin` entry or marker.
+    ///
+    /// - Parameter header: `nil` for a batch that is known to be damaged.
     private static func note(
         _ frame: FrameHeader, _ header: BatchHeader?, of walk: EnvelopeWalk,
         in table: inout TransactionTable, _ lost: inout LostMarkers
@@ -230,10 +244,13 @@ struct ProducerRecovery {
             table.begin(transaction, at: frame.index, frame.baseOffset)
             return true
         }
-        guard let header else { return true }
+        let mayBeMarker =
+            frame.kind == .batch && frame.payloadLength == LostMarkers.markerSize
+            && table.openCount > 0
+        guard let header else { return !mayBeMarker }
         let isMarker = header.attributes.isTransactional && header.attributes.isControl
         // The header is not verified, so a damaged marker may look like any batch of its size.
-        if isMarker || table.openCount > 0 && frame.payloadLength == LostMarkers.markerSize {
+        if isMarker || mayBeMarker {
             guard let payload = try walk.payload(of: frame) else { return false }
             if isMarker {
                 lost.note(frame, of: header.producerID, isMarker: true, in: &table)
@@ -269,6 +286,22 @@ extension BatchHeader {
     /// Whether the batch has a producer id with valid numbers.
     var isOfProducer: Bool {
         producerID >= 0 && producerEpoch >= 0 && baseSequence >= 0 && lastOffsetDelta >= 0
+    }
+
+    /// Whether the batch has no producer, or is the next one of its producer and its open transaction.
+    fileprivate func continues(
+        _ tables: ProducerRecovery.Tables, in frame: FrameHeader, checksSequence: Bool
+    ) -> Bool {
+        let open = tables.transactions.openEntry(of: producerID)?.transaction.producer
+        // A marker is verified when its outcome is read.
+        guard !attributes.isControl else { return attributes.isTransactional && !isOfProducer }
+        guard open == (attributes.isTransactional ? producer : nil) else { return false }
+        guard checksSequence, producerID != -1 else { return true }
+        guard isOfProducer, Int(lastOffsetDelta) + 1 == frame.recordCount,
+            let window = tables.producers.window(of: producerID), window.epoch == producerEpoch,
+            case .new = window.judge(self)
+        else { return false }
+        return true
     }
 
     /// The sequence number of the last record, which compaction may have removed; wraps around.
