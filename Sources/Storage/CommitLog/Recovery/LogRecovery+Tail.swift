@@ -13,6 +13,12 @@ extension LogRecovery {
         after durable: LogIndex, before nextIndex: LogIndex, last: Int, end: UInt64
     ) throws(LogError) {
         guard startSegment <= last, last < found.count else { return }
+        // A scan from before the checkpoint of a clean stop has found nothing after it.
+        if let checkpoint, checkpoint.isClean, checkpoint.nextIndex == nextIndex,
+            (checkpoint.segment, checkpoint.position) == (found[last].store.header.baseOffset, end)
+        {
+            return
+        }
         var isRenewed = false
         for number in startSegment...last {
             let header = found[number].store.header

@@ -228,30 +228,34 @@ struct LogRecovery {
             .readFile(checksum) == nil
     }
 
-    /// Whether a replica's producers have to be derived from frames that the checkpoint covers.
+    /// The first store that a replica replays for its producers although the checkpoint covers it.
     ///
-    /// They are scanned then, since a damaged one may be its producer's latest batch.
-    private func producersAreLost() throws(LogError) -> Bool {
-        guard settings.isMended, checkpoint?.hasProducers == true else { return false }
+    /// The scan begins there, since a damaged frame may be its producer's latest batch.
+    private func firstReplayedStore(before checkpoint: Checkpoint) throws(LogError) -> Int? {
+        guard settings.isMended, checkpoint.hasProducers else { return nil }
         let snapshot = try onDisk { () throws(FileError) in
             try ProducerSnapshot.read(
                 in: directory, on: fileSystem, group: survey.group, limits: settings.producerLimits)
         }
-        guard let snapshot else { return true }
-        return !survey.stores.contains {
+        let first = survey.firstStoreAfterHoles(below: checkpoint.logStartOffset)
+        guard let snapshot else { return first }
+        let number = survey.stores.firstIndex {
             $0.header.baseOffset == snapshot.segment && $0.fileSize >= snapshot.position
                 && $0.header.cleaned == nil
         }
+        guard let number else { return first }
+        return snapshot.nextIndex < checkpoint.nextIndex ? max(number, first) : nil
     }
 
     /// Chooses the position where the scan begins.
     private mutating func chooseStart() throws(LogError) {
         let stores = survey.stores
         if let checkpoint {
-            let scansAll = try producersAreLost()
+            let replayed = try firstReplayedStore(before: checkpoint)
             if let number = stores.firstIndex(where: { $0.header.baseOffset == checkpoint.segment }
             ),
-                stores[number].fileSize >= checkpoint.position, !scansAll, try !termHistoryIsLost()
+                stores[number].fileSize >= checkpoint.position, replayed == nil,
+                try !termHistoryIsLost()
             {
                 startSegment = number
                 startPosition = checkpoint.position
@@ -260,8 +264,8 @@ struct LogRecovery {
                 return
             }
             // The checkpoint's position is of no use: scan from the last segment that begins before it.
-            startSegment =
-                scansAll ? 0 : stores.lastIndex { $0.header.baseOffset <= checkpoint.segment } ?? 0
+            let last = stores.lastIndex { $0.header.baseOffset <= checkpoint.segment } ?? 0
+            startSegment = min(last, replayed ?? last)
             if startSegment == 0, let first = stores.first?.header.baseOffset,
                 first > checkpoint.segment
             {

@@ -70,6 +70,14 @@ struct LogSurvey {
         stores.lastIndex { $0.header.baseOffset <= start }
     }
 
+    /// The first store after the holes that an interrupted removal has left below the log start.
+    func firstStoreAfterHoles(below start: Offset) -> Int {
+        stores.indices.dropFirst().last { number in
+            let (store, next) = (stores[number - 1], stores[number].header)
+            return next.baseOffset <= start && !store.header.reaches(next, size: store.fileSize)
+        } ?? 0
+    }
+
     /// A checkpoint with the log start offset that the owner has recorded, if that is later.
     ///
     /// The file is an older copy then, and its position may lie in a deleted segment.

@@ -228,8 +228,7 @@ extension LogRecovery.Result {
         guard settings.commitRule == .byCaller, isUsable else { return 0 }
         return segments.indices.dropFirst().last { number in
             let (segment, next) = (segments[number - 1], segments[number].header)
-            return next.baseOffset <= logStart
-                && segment.size < segment.header.end(before: next)?.size ?? .max
+            return next.baseOffset <= logStart && !segment.header.reaches(next, size: segment.size)
         } ?? 0
     }
 }

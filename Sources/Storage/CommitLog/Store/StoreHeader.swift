@@ -71,6 +71,11 @@ public struct StoreHeader: Sendable, Equatable {
             maxTimestamp: previous.maxTimestamp)
     }
 
+    /// Whether nothing is missing between a store of this size and a later one.
+    func reaches(_ next: StoreHeader, size: UInt64) -> Bool {
+        end(before: next).map { $0.size <= size } ?? false
+    }
+
     /// A defect in a store's header.
     public enum Flaw: Error, Sendable, Equatable {
         case cutShort

@@ -75,14 +75,25 @@ struct DamagedBatchHeaderTests {
         }
     }
 
-    @Test("has a replica rebuilt only if it may have changed the producer's state")
+    @Test("is found by a replica's start, to be repaired in place")
     func replica() throws {
-        var refused = Set<Int>()
         for bit in bits {
             let harness = try damagedLastBatch(bit: bit)
             harness.settings.isMended = true
+            try harness.reopen()
+            try #require(harness.log.hasDamagedEntries && !harness.log.isReadOnly, "bit \(bit)")
+            try #require(harness.log.damages.map(\.offsets) == [1..<2], "bit \(bit)")
+        }
+    }
+
+    @Test("fails the replay after a repair only if it may have changed the producer's state")
+    func unscanned() throws {
+        var refused = Set<Int>()
+        for bit in bits {
+            let harness = try damagedLastBatch(bit: bit)
+            try harness.reopen()
             do {
-                try harness.reopen()
+                try harness.log.recoverProducers()
             } catch LogError.damaged {
                 refused.insert(bit / 8)
                 continue

@@ -131,6 +131,42 @@ struct ProducerSnapshotTests {
         #expect(log.producerDescriptions.map(\.producer.id) == [8])
     }
 
+    /// A stopped replica with three batches in a segment each, and the snapshot from after the first.
+    private func stoppedWithOlderSnapshot(logStart: Offset) throws -> ReplicaHarness {
+        let harness = try ReplicaHarness()
+        try harness.lead(1, 0..<0)
+        var older: [UInt8]?
+        for sequence: Int32 in 0..<3 {
+            _ = harness.log.append([batch(sequence: sequence)], now: ReplicaHarness.now)
+            try harness.log.roll(now: ReplicaHarness.now)
+            try harness.log.sync()
+            older = older ?? harness.disk.contents(path)
+        }
+        harness.log.commitAll()
+        try harness.log.deleteRecords(before: logStart)
+        try harness.log.close()
+        let bytes = try #require(older)
+        harness.disk.mutate(path) { $0 = bytes }
+        return harness
+    }
+
+    @Test("with an older snapshot need no disk space after a clean stop")
+    func olderOnFullDisk() throws {
+        let harness = try stoppedWithOlderSnapshot(logStart: .zero)
+        harness.disk.faults.readsDirectly = false
+        harness.disk.faults.capacity = 0
+        #expect(try harness.reopened().log.producerDescriptions.map(\.lastSequence) == [2])
+    }
+
+    @Test("with an older snapshot take no interrupted removal for damage", arguments: [1, 2])
+    func olderBelowHole(removed: Int64) throws {
+        let harness = try stoppedWithOlderSnapshot(logStart: Offset(3))
+        try #require(harness.disk.contents(LogHarness.store(0)) != nil)
+        try harness.disk.remove(LogHarness.store(removed))
+        let log = try harness.reopened().log
+        #expect(log.damages.isEmpty && log.nextOffset == Offset(3))
+    }
+
     @Test("are forgotten if retention has removed batches that the snapshot lacks")
     func outdated() throws {
         var harness = try LogHarness { $0.segmentSizeMax = 1024 }

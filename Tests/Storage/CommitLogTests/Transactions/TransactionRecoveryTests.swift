@@ -73,7 +73,11 @@ struct TransactionRecoveryTests {
         try log.close()
         harness.disk.mutate(path) { $0 = stale }
         harness.disk.flipBit(store, at: end - 2)
-        let error = #expect(throws: LogError.self) { try harness.reopened { $0.isMended = true } }
+        let again = try harness.reopened { $0.isMended = true }.log
+        #expect(again.hasDamagedEntries && again.damages.map(\.offsets) == [6..<7])
+        // The segments before the snapshot are not read.
+        #expect(again.recovery.scannedBytes < UInt64(end + FrameHeader.size))
+        let error = #expect(throws: LogError.self) { try again.recoverProducers() }
         #expect("\(String(describing: error))".contains("marker"))
     }
 
