@@ -103,9 +103,18 @@ def test_stalled_consumers_stop_nobody_and_lose_their_memory(servers, stalled, s
     leader, other, value = backlog(servers, size)
     target = leader if stalled is stalled_fetch else other
     with contextlib.ExitStack() as clients:
-        for _ in range(100 * SCALE):
-            clients.enter_context(stalled(target))
-        eventually(lambda: waiters(target) > 0, what="that consumers wait for memory")
+        def add_consumers(count):
+            for _ in range(count):
+                clients.enter_context(stalled(target))
+
+        def some_wait():
+            # On a slow machine the first stalls end before a scrape, and all others are served.
+            if "limits.connection.stall" in target.log():
+                add_consumers(10)
+            return waiters(target) > 0
+
+        add_consumers(100 * SCALE)
+        eventually(some_wait, what="that consumers wait for memory")
         check_small_records_flow(servers)
         with Wire(leader) as wire:
             # Stalled Kafka consumers leave the queue, and hold memory until somebody needs it.
