@@ -16,12 +16,7 @@ extension Log {
         precondition(index >= commitIndex, "entry \(index.next) is committed: \(commitIndex)")
         precondition(index.next >= firstIndex, "entry \(index.next) is gone")
         let cut = try place(behind: index)
-        if vouchedIndex > index.next, let region = regions.first(where: { !$0.isLate }),
-            region.first <= index
-        {
-            // A lower checkpoint would drop the evidence that the damaged entries existed.
-            throw .damaged(damage(of: region))
-        }
+        try requireEvidenceOfDamage(upTo: index)
         let header: StoreHeader
         do throws(FileError) {
             try syncKept(cut)
@@ -68,6 +63,19 @@ extension Log {
         }
         term = lastTerm
         checkInvariants()
+    }
+
+    /// Throws if a truncation would drop the evidence that damaged entries before it were durable.
+    ///
+    /// That is a checkpoint which it has to lower, or the frames which it removes. The next start would
+    /// take the damage for a torn tail.
+    private func requireEvidenceOfDamage(upTo index: LogIndex) throws(LogError) {
+        guard let region = regions.last(where: { !$0.isLate && $0.first <= index }) else { return }
+        guard vouchedIndex <= index.next else { throw .damaged(damage(of: region)) }
+        guard region.needsLaterFrame else { return }
+        guard index > region.last, let kept = try entryReader().find(index),
+            kept.frame.durableIndex >= region.last
+        else { throw .damaged(damage(of: region)) }
     }
 
     /// The position at which a log is truncated.

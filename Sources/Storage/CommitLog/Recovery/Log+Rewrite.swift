@@ -78,19 +78,24 @@ extension Log {
         return entry.isCleaned || region.isLate && region.start + UInt64(entry.size) > region.end
     }
 
-    /// Runs a write into a damaged range; the log fails with it, unless the disk is full.
+    /// Runs a write into a damaged range; the log fails with it, unless the disk had no room for the bytes.
     func rewriting(_ write: () throws(FileError) -> Void) throws(LogError) {
         rewriteCount += 1
         do throws(FileError) {
             try write()
         } catch {
-            if error.reason == .noSpace { throw .diskFull(error) }
+            if error.reason == .noSpace, state == .open, [.open, .write].contains(error.operation) {
+                throw .diskFull(error)
+            }
             state = .failed(error)
             throw .failed(error)
         }
     }
 
     /// Writes an entry's frame at the start of a region and syncs it.
+    ///
+    /// The last one replaces the rest of the region in the same step: after a crash, invalid bytes before
+    /// later frames could pass for a torn tail.
     private func put(_ entry: LogEntry, into place: Int, _ number: Int) throws(FileError) {
         let region = regions[place]
         let segment = segments[number]
@@ -103,17 +108,20 @@ extension Log {
         frame.append(to: &bytes)
         bytes += entry.payload.array
         let end = region.start + UInt64(bytes.count)
-        if end > region.end, region.end < segment.size {
-            // The frame is longer than the damaged bytes, so the store has to be copied with more
-            // space.
-            try replace(region.start..<region.end, of: number, with: bytes)
+        let isInner = region.end < segment.size
+        let leavesBytes = region.first == region.last && end < region.end
+        if isInner, end > region.end || leavesBytes && !region.isLate {
+            // The frame does not fit the damaged bytes, so the store has to be copied.
+            try replace(place, of: number, with: bytes)
         } else {
-            if end > segment.size { try setSize(of: number, to: end) }
+            if end > segment.size {
+                try setSize(of: number, to: end)
+                regions[place].end = end
+            }
             try segment.store.write(bytes, at: region.start)
             try segment.store.sync()
         }
         regions[place].start = end
-        regions[place].end = max(region.end, end)
     }
 
     /// Fills or removes the unused bytes of a region after its last entry was rewritten.
@@ -121,16 +129,13 @@ extension Log {
         let region = regions.remove(at: place)
         let segment = segments[number]
         do throws(FileError) {
-            if region.start < region.end {
-                if region.end == segment.size, !region.isLate {
-                    try segment.store.truncate(to: region.start)
-                    try segment.store.sync()
-                    try setSize(of: number, to: region.start)
-                } else if region.isLate || region.holdsWholeMarks {
-                    try fill(region, of: segment)
-                } else {
-                    try replace(region.start..<region.end, of: number, with: [])
-                }
+            if region.start < region.end, region.isLate {
+                try fill(region, of: segment)
+            } else if region.start < region.end {
+                assert(region.end == segment.size, "unused bytes before a frame")
+                try segment.store.truncate(to: region.start)
+                try segment.store.sync()
+                try setSize(of: number, to: region.start)
             }
             try rebuildIndex(number)
         } catch {
@@ -165,28 +170,21 @@ extension Log {
 
     // MARK: Segments
 
-    /// Replaces a range of a store's bytes, by syncing a modified copy and renaming it over the
-    /// store.
-    private func replace(
-        _ range: Range<UInt64>, of number: Int, with bytes: [UInt8]
-    ) throws(FileError) {
-        let segment = segments[number]
-        let path = directory + "/" + SegmentName.rewritten
-        if try fileSystem.status(of: path) != nil { try fileSystem.remove(path) }
-        let file = try fileSystem.open(path, .create)
-        var end = try Self.copy(0..<range.lowerBound, of: segment.store, to: file, at: 0)
-        try file.write(bytes, at: end)
-        end += UInt64(bytes.count)
-        end = try Self.copy(range.upperBound..<segment.size, of: segment.store, to: file, at: end)
-        try file.sync()
-        // Update the successor's header first: recovery rescans a store that is shorter than stated
-        // there, but truncates one that is longer.
-        if end > segment.size { try setSize(of: number, to: end) }
-        let store = directory + "/" + SegmentName.store(segment.baseOffset)
-        try fileSystem.rename(path, to: store)
+    /// Replaces the bytes of a region, by syncing a modified copy and renaming it over the store.
+    private func replace(_ place: Int, of number: Int, with bytes: [UInt8]) throws(FileError) {
+        let (region, segment) = (regions[place], segments[number])
+        let behind = region.start + UInt64(bytes.count)
+        let end = behind + segment.size - region.end
+        let opened = try segment.store.renew(upTo: region.start, in: directory, on: fileSystem) {
+            copy throws(FileError) in
+            try copy.write(bytes, at: region.start)
+            _ = try Self.copy(region.end..<segment.size, of: segment.store, to: copy, at: behind)
+            // Update the successor's header first: recovery rescans a store that is shorter than stated
+            // there, but truncates one that is longer.
+            if end > segment.size { try setSize(of: number, to: end) }
+        }
         try fileSystem.syncDirectory(directory)
         try setSize(of: number, to: end)
-        let opened = try fileSystem.open(store, .readWrite)
         if number < closed.count {
             closed[number] = Segment(
                 directory: directory, fileSystem: fileSystem, store: opened,
@@ -198,13 +196,11 @@ extension Log {
                 builder: IndexBuilder(
                     baseOffset: active.baseOffset, baseIndex: active.header.baseIndex))
         }
-        let change = Int64(bytes.count) - Int64(range.upperBound - range.lowerBound)
-        for other in regions.indices
-        where regions[other].segment == segment.baseOffset
-            && regions[other].start >= range.upperBound && !range.isEmpty
-        {
-            regions[other].start = UInt64(Int64(regions[other].start) + change)
-            regions[other].end = UInt64(Int64(regions[other].end) + change)
+        regions[place].end = behind
+        for later in regions.indices.dropFirst(place + 1)
+        where regions[later].segment == region.segment && regions[later].start >= region.end {
+            regions[later].start = behind + regions[later].start - region.end
+            regions[later].end = behind + regions[later].end - region.end
         }
         try rebuildIndex(number)
     }
@@ -243,8 +239,14 @@ extension Log {
         header.previous = StoreHeader.Previous(
             baseOffset: closed[number].baseOffset, size: size,
             maxTimestamp: closed[number].maxTimestamp)
-        try next.store.write(header.encoded, at: 0)
-        try next.store.sync()
+        do throws(FileError) {
+            try next.store.write(header.encoded, at: 0)
+            try next.store.sync()
+        } catch {
+            // Also on a full disk, since the segment has changed already.
+            state = .failed(error)
+            throw error
+        }
         if number + 1 < closed.count {
             closed[number + 1] = Segment(
                 directory: directory, fileSystem: fileSystem, store: next.store, header: header,

@@ -22,23 +22,42 @@ struct DamagedRegion: Sendable, Equatable {
     var termsAreKnown: Bool
     /// Whether the damage was found after the log was opened.
     var isLate = false
+    /// Whether only later frames state that its entries were durable, and not the checkpoint or the owner.
+    var needsLaterFrame = false
 
     /// Whether marks can fill its bytes exactly.
     var holdsWholeMarks: Bool { (end - start) % UInt64(FrameHeader.size) == 0 }
 }
 
 extension LogRecovery {
-    /// The regions of all gaps; `nil` if a region cannot be determined, or if no other replica has
+    /// The regions of all gaps; `nil` if one cannot be repaired in place, or if no other replica has
     /// the entries.
     func regions(of verdict: RecoveryVerdict) -> [DamagedRegion]? {
         guard !verdict.gaps.isEmpty else { return [] }
         guard settings.commitRule == .byCaller, settings.isMended else { return nil }
         var regions: [DamagedRegion] = []
         for gap in verdict.gaps {
-            guard let found = self.regions(of: gap) else { return nil }
+            guard staysEvident(gap, in: verdict), let found = self.regions(of: gap) else {
+                return nil
+            }
             regions += found
         }
         return regions
+    }
+
+    /// Whether a start at any stage of the repair can tell the rest of a gap from a torn tail.
+    ///
+    /// Discarded frames are gone by then, and each rewritten entry moves the break to the next one.
+    private func staysEvident(_ gap: RecoveryVerdict.Gap, in verdict: RecoveryVerdict) -> Bool {
+        guard durable.index < gap.next else { return true }
+        // A damaged mark or head outside of all regions stays, as a break before the next entry.
+        let after = gap.beforeRun.map { runs[$0] }
+        let endsInHead = (after.map { found[$0.firstSegment] } ?? found.last).map {
+            $0.store.header.baseIndex == gap.next
+                && after?.start ?? $0.tailEnd > UInt64(StoreHeader.size)
+        }
+        return gap.first < gap.next && endsInHead != true
+            && verdict.durableIndex >= gap.next.previous
     }
 
     private func regions(of gap: RecoveryVerdict.Gap) -> [DamagedRegion]? {
@@ -61,6 +80,8 @@ extension LogRecovery {
             guard first < behind else { continue }
             let start =
                 isFirst ? before?.end ?? startPosition : UInt64(StoreHeader.size)
+            // Without its head the frames would move, and the producers' snapshot has their position.
+            guard start > UInt64(StoreHeader.size) || first == LogIndex(1) else { return nil }
             let end = isLast ? after?.start ?? found[number].tailEnd : store.fileSize
             regions.append(
                 DamagedRegion(
@@ -68,7 +89,7 @@ extension LogRecovery {
                     first: first, last: behind.previous,
                     offset: isFirst ? Offset(gap.offsets.lowerBound) : store.header.baseOffset,
                     endOffset: next?.baseOffset ?? Offset(gap.offsets.upperBound),
-                    termsAreKnown: isKnown))
+                    termsAreKnown: isKnown, needsLaterFrame: durable.index < behind.previous))
         }
         return regions
     }

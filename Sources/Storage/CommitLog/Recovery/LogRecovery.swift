@@ -166,7 +166,7 @@ struct LogRecovery {
     }
 
     /// The durable extent according to the checkpoint or the owner, whichever covers more.
-    private var durable: DurableExtent {
+    var durable: DurableExtent {
         guard let checkpoint, checkpoint.nextIndex > vouched.index.next else { return vouched }
         return DurableExtent(index: checkpoint.nextIndex.previous, end: checkpoint.nextOffset)
     }
@@ -515,7 +515,6 @@ extension LogRecovery {
     private mutating func assemble(
         _ verdict: RecoveryVerdict, _ regions: [DamagedRegion]?
     ) throws(LogError) -> Result {
-        let evidence = verdict.kept.map { runs[$0].durableIndex }.max() ?? .zero
         let term = verdict.kept.map { runs[$0].term }.max() ?? .zero
         // Damage that other replicas can repair does not make the log read-only.
         let isDamaged = regions == nil
@@ -560,8 +559,7 @@ extension LogRecovery {
         }
         if !isDamaged, !report.wasClean {
             try renewTail(
-                after: max(evidence, durable.index), before: verdict.nextIndex,
-                last: last, end: lastEnd)
+                after: verdict.durableIndex, before: verdict.nextIndex, last: last, end: lastEnd)
         }
         let closed = try closedSegments(before: last)
         if isDamaged, !found.indices.contains(last), let damage = report.damages.first,

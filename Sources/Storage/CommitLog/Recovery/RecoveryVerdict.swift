@@ -54,6 +54,8 @@ struct RecoveryVerdict: Sendable, Equatable {
     /// The index and offset after the last kept frame.
     var nextIndex: LogIndex
     var nextOffset: Offset
+    /// The highest durable index that the checkpoint, the owner or a kept frame states.
+    var durableIndex: LogIndex
 
     /// Evaluates the runs of a scan.
     ///
@@ -72,6 +74,7 @@ struct RecoveryVerdict: Sendable, Equatable {
         discarded = []
         self.nextIndex = nextIndex
         self.nextOffset = nextOffset
+        self.durableIndex = durableIndex
         // The highest durable index stated by each run or any later one.
         var evidence = [LogIndex](repeating: durableIndex, count: runs.count + 1)
         for number in runs.indices.reversed() {
@@ -126,5 +129,6 @@ struct RecoveryVerdict: Sendable, Equatable {
         kept.append(number)
         nextIndex = run.nextIndex
         nextOffset = run.nextOffset
+        durableIndex = max(durableIndex, run.durableIndex)
     }
 }

@@ -55,6 +55,21 @@ struct ReplicaHarness {
         }
     }
 
+    /// Cuts the power and removes the checkpoint, so that a start scans all frames; returns their places.
+    @discardableResult
+    func stopWithoutCheckpoint() throws -> [(store: String, position: Int)] {
+        disk.crash()
+        try disk.remove(LogHarness.directory + "/checkpoint")
+        try disk.syncDirectory(LogHarness.directory)
+        let names = try disk.list(LogHarness.directory).filter { $0.hasSuffix(".store") }
+        return try names.sorted().flatMap { name in
+            let store = LogHarness.directory + "/" + name
+            let bytes = try #require(disk.contents(store))
+            return bytes.indices.filter { bytes[$0...].starts(with: "CWF1".utf8) }
+                .map { (store, $0) }
+        }
+    }
+
     /// Reads all entries of the log.
     func entries(from first: LogIndex? = nil, bytesMax: Int = 1 << 20) throws -> [LogEntry] {
         let reader = log.entryReader()

@@ -211,7 +211,7 @@ struct RewriteTests {
         try harness.log.sync()
         harness.disk.crash()
         let last = try harness.reopened()
-        // A crash during the last step of a repair leaves invalid bytes, which contain no records.
+        // A damaged head or mark is not rewritten, and contains no records.
         let lost = last.log.recovery.damages.filter { !$0.offsets.isEmpty }
         #expect(lost.isEmpty, "SEED=\(seed)")
         #expect(last.log.lastIndex >= count, "SEED=\(seed)")
