@@ -84,9 +84,10 @@ extension Log {
         do throws(FileError) {
             try write()
         } catch {
-            if error.reason == .noSpace, state == .open, [.open, .write].contains(error.operation) {
-                throw .diskFull(error)
-            }
+            let isRepeatable =
+                error.operation == .write
+                || error.operation == .open && error.path.hasSuffix(SegmentName.rewritten)
+            if error.reason == .noSpace, isRepeatable, state == .open { throw .diskFull(error) }
             state = .failed(error)
             throw .failed(error)
         }
@@ -112,15 +113,18 @@ extension Log {
         let leavesBytes = region.first == region.last && end < region.end
         if isInner, end > region.end || leavesBytes && !region.isLate {
             // The frame does not fit the damaged bytes, so the store has to be copied.
-            try replace(place, of: number, with: bytes)
-        } else {
-            if end > segment.size {
-                try setSize(of: number, to: end)
-                regions[place].end = end
-            }
-            try segment.store.write(bytes, at: region.start)
-            try segment.store.sync()
+            var rest = region
+            rest.start = min(end, region.end)
+            // Marks keep the later frames in the positions that other files have recorded.
+            if rest.holdsWholeMarks { bytes += marks(filling: rest, of: segment) }
+            return try replace(place, of: number, with: bytes)
         }
+        if end > segment.size {
+            try setSize(of: number, to: end)
+            regions[place].end = end
+        }
+        try segment.store.write(bytes, at: region.start)
+        try segment.store.sync()
         regions[place].start = end
     }
 
@@ -155,6 +159,11 @@ extension Log {
         guard region.holdsWholeMarks else {
             throw FileError(.write, segment.store.path, code: 0, reason: .inputOutput)
         }
+        try segment.store.write(marks(filling: region, of: segment), at: region.start)
+        try segment.store.sync()
+    }
+
+    private func marks(filling region: DamagedRegion, of segment: Segment) -> [UInt8] {
         let mark = FrameHeader(
             kind: .mark, payloadLength: 0, recordCount: 0, group: group, salt: segment.header.salt,
             index: region.last, term: termHistory.term(at: region.last) ?? .zero,
@@ -163,9 +172,7 @@ extension Log {
         var bytes: [UInt8] = []
         mark.append(to: &bytes)
         let count = Int(region.end - region.start) / FrameHeader.size
-        try segment.store.write(
-            Array(repeatElement(bytes, count: count).joined()), at: region.start)
-        try segment.store.sync()
+        return Array(repeatElement(bytes, count: count).joined())
     }
 
     // MARK: Segments
@@ -196,7 +203,7 @@ extension Log {
                 builder: IndexBuilder(
                     baseOffset: active.baseOffset, baseIndex: active.header.baseIndex))
         }
-        regions[place].end = behind
+        (regions[place].start, regions[place].end) = (behind, behind)
         for later in regions.indices.dropFirst(place + 1)
         where regions[later].segment == region.segment && regions[later].start >= region.end {
             regions[later].start = behind + regions[later].start - region.end

@@ -73,6 +73,25 @@ struct StoreReplacementTests {
         #expect(harness.log.failure?.reason == .noSpace)
     }
 
+    @Test("keeps the size if damaged marks follow the entries")
+    func marks() throws {
+        let harness = try ReplicaHarness()
+        try harness.lead(3, 0..<1)
+        try harness.log.sync()
+        try harness.log.markIdle()
+        try harness.append(1..<4)
+        try harness.log.close()
+        let entries = try harness.entries()
+        for frame in try harness.stopWithoutCheckpoint()[1...2] {
+            harness.disk.flipBit(frame.store, at: frame.position)
+        }
+        let again = try ReplicaHarness(disk: harness.disk.copy(seed: 1), vouched: vouched)
+        let size = again.log.size
+        try again.log.rewrite(entries[1], at: LogIndex(2))
+        #expect(again.log.size == size)
+        try expectIntact(again, entries)
+    }
+
     @Test("does not remove a head, since other files have the positions of the frames")
     func head() throws {
         let harness = try ReplicaHarness()
