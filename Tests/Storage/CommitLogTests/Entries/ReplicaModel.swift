@@ -36,6 +36,10 @@ struct ReplicaModel {
     private var ticket: SyncTicket?
     /// The index of the truncation in progress.
     private var cut: LogIndex?
+    /// The last start entry that was committed when another one was appended.
+    ///
+    /// The log relies on it, so it is not truncated, even if a restart has lowered the commit index.
+    private var settledStart = LogIndex.zero
     /// The offsets of the producer's batches that it cannot repeat, since it has sent five later ones.
     private var displaced: Set<Offset> = []
     private(set) var trace: [String] = []
@@ -68,6 +72,9 @@ struct ReplicaModel {
     private var now: Timestamp { Timestamp(milliseconds: time) }
     private var lastIndex: LogIndex { base.advanced(by: entries.count) }
     private var nextOffset: Offset { entries.last?.endOffset ?? baseOffset }
+    private var lastStart: LogIndex {
+        entries.lastIndex { $0.kind == .start }.map { base.advanced(by: $0 + 1) } ?? .zero
+    }
 
     private mutating func chance(_ percent: Int) -> Bool {
         Int.random(in: 0..<100, using: &generator) < percent
@@ -220,6 +227,7 @@ struct ReplicaModel {
     private mutating func appendStart() throws {
         let low = log.logStartOffset.rawValue
         let offset = Offset(Int64.random(in: low...log.highWatermark.rawValue, using: &generator))
+        settledStart = lastStart
         entries.append(
             LogEntry(
                 .start, term: term, baseOffset: nextOffset, payload: StartPayload.bytes(offset)))
@@ -253,7 +261,7 @@ struct ReplicaModel {
     private mutating func truncate() throws {
         mayStop()
         let low = max(log.commitIndex, log.firstIndex.previous)
-        let index = pick(low.rawValue...log.lastIndex.rawValue)
+        let index = max(pick(low.rawValue...log.lastIndex.rawValue), settledStart)
         note("truncate after \(index), of \(lastIndex)")
         cut = index
         try log.truncate(after: index)
@@ -323,6 +331,7 @@ struct ReplicaModel {
         baseOffset = offset
         baseConfiguration = configuration
         entries = []
+        settledStart = .zero
         do {
             try log.reset(
                 after: index, term: term, offset: offset, configuration: configuration, now: now)
@@ -401,6 +410,7 @@ struct ReplicaModel {
             throw Difference("lost \(log.lastIndex.next) to \(minimum)")
         }
         entries.removeLast(lastIndex.distance(from: log.lastIndex))
+        settledStart = min(settledStart, lastStart)
         nextTerm()
         note("  found \(log.firstIndex) to \(log.lastIndex), term \(log.term)")
     }
@@ -476,9 +486,8 @@ struct ReplicaModel {
                 throw Difference("begins at \(log.logStartOffset), in spite of entry \(index)")
             }
         }
-        let last = entries.lastIndex { $0.kind == .start }.map { base.advanced(by: $0 + 1) }
-        guard log.hasPendingStart == (last ?? .zero > log.commitIndex) else {
-            throw Difference("entry \(last ?? .zero) is pending: \(log.hasPendingStart)")
+        guard log.hasPendingStart == (lastStart > log.commitIndex) else {
+            throw Difference("entry \(lastStart) is pending: \(log.hasPendingStart)")
         }
     }
 
