@@ -29,8 +29,10 @@ def commit(admin, offsets):
 
 
 def lags(server, *arguments):
-    return json.loads(
-        server.command("group", "lag", *arguments, "--timeout", f"{SECONDS}s", "-o", "json"))
+    # Descriptions of 4 MiB take the test build about eight seconds of CPU time.
+    seconds = 5 * SECONDS
+    return json.loads(server.command(
+        "group", "lag", *arguments, "--timeout", f"{seconds}s", "-o", "json", within=seconds))
 
 
 def without_ages(group):

@@ -62,11 +62,13 @@ def test_librdkafka_sees_no_truncation_after_outdated_metadata(cluster):  # noqa
         fetching.set()
         may_fetch.wait(SECONDS)
 
+    # librdkafka asks the broker that it has used last for metadata, and there a request would wait
+    # behind the held fetch. It avoids a broker whose fetch may wait for a second or more.
     with Proxy(cluster.servers.values()) as proxy, contextlib.closing(Consumer({
             "bootstrap.servers": proxy.kafka, "group.id": "none", "enable.auto.commit": False,
-            "enable.sparse.connections": False, "auto.offset.reset": "earliest"})) as consumer:
+            "enable.sparse.connections": False, "auto.offset.reset": "earliest",
+            "fetch.wait.max.ms": 1000})) as consumer:
         def refresh():
-            """A request fails if it goes to the leader, and waits behind the held one."""
             with contextlib.suppress(KafkaException):
                 return consumer.list_topics(TOPIC, 1).topics[TOPIC].partitions[0].leader
 

@@ -38,7 +38,7 @@ class Queue:
 
     def __init__(self, binary, cluster, name):
         self.binary, self.cluster, self.name = binary, cluster, name
-        self.server = self.coordinator = cluster.servers[1]
+        self.server = cluster.servers[1]
         self.producer = Producer({"bootstrap.servers": cluster.kafka, "enable.idempotence": True})
         self.run(f"topic create {name}")
         self.run(f"topic create dlq.{name} --set {ENABLED}=true")
@@ -98,7 +98,7 @@ class Queue:
             consumer.commit_sync(SECONDS)
             self.produce("wait")
             others = {each.settings["node.id"]: each for each in self.cluster.servers.values()}
-            self.coordinator = others.pop(self.describe()["coordinator"])
+            del others[self.describe()["coordinator"]]
             _, self.server = others.popitem()
             self.expect(start_offset=5, in_flight=1, dead_letters=3)
             yield consumer
@@ -140,9 +140,17 @@ def test_command_line_and_metrics(binary, cluster):
             'cordwood_share_pending_dead_letters{group="jobs"} 1',
             'cordwood_share_dead_letters_total{group="jobs"} 3',
             'cordwood_share_failed_records_total{group="jobs",reason="exhausted"} 1',
-            'cordwood_group_total_lag_records{group="jobs"} 2',
         }
-        eventually(lambda: metrics <= set(scrape(queue.coordinator.admin)[1].decode().split("\n")))
+        lag = 'cordwood_group_total_lag_records{group="jobs"} 2'
+
+        def are_reported():
+            """The coordinator and the partition's leader may change on a busy machine."""
+            shown = {each.settings["node.id"]: set(scrape(each.admin)[1].decode().split("\n"))
+                     for each in cluster.servers.values()}
+            return (metrics <= shown.get(queue.describe()["coordinator"], set())
+                    and sum(lag in lines for lines in shown.values()) == 1)
+
+        eventually(are_reported)
     # The remedy that the alert names.
     queue.run(f"group config jobs --reset {TARGET}")
     queue.expect(start_offset=6, pending_dead_letters=0)
