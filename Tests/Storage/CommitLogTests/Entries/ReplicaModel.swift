@@ -91,6 +91,8 @@ struct ReplicaModel {
             steps += 1
             do {
                 try step()
+                // The log need not notice a stop, as in the removal of a file that is gone already.
+                if disk.isStopped { throw LogError.closed }
             } catch let error as LogError {
                 guard disk.isStopped else { throw error }
                 try crash(keepingCache: false)
