@@ -197,11 +197,13 @@ class FaultyDisk(Disk):
 
     def evict(self):
         """Drops the cache below the device, which until then serves even the writes that failed."""
-        descriptor = os.open(self.directory / "fuse" / "device", os.O_RDONLY)
-        try:
-            os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
-        finally:
-            os.close(descriptor)
+        drop_pages(self.directory / "fuse" / "device")
+
+    def reclaim(self):
+        """Drops the clean pages of all files, as the kernel may at any time."""
+        for path in self.path.rglob("*"):
+            if path.is_file():
+                drop_pages(path)
 
     def heal(self):
         self.trigger.unlink(missing_ok=True)
@@ -212,6 +214,14 @@ class FaultyDisk(Disk):
         # A disk cannot be closed while its device fails or holds up requests.
         self.heal()
         super().close()
+
+
+def drop_pages(path):
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+    finally:
+        os.close(descriptor)
 
 
 def end(process):

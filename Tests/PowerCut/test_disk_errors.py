@@ -6,6 +6,7 @@ bytes that are not on the disk and are lost when it is dropped. So a log must no
 sync, and at its next start must not assume that the bytes it reads are on the disk.
 """
 
+import errno
 import os
 import threading
 import time
@@ -27,12 +28,37 @@ def states(client, topic=TOPIC):
     return [partition.state for partition in answer.partitions]
 
 
-def is_refused(client, partition=0):
+def is_refused(client, partition=0, topic=TOPIC):
     try:
-        client.produce(TOPIC, [b"refused"], partition, timeout=20)
+        client.produce(topic, [b"refused"], partition, timeout=20)
         return False
     except grpc.RpcError:
         return True
+
+
+def is_readable(path):
+    try:
+        path.read_bytes()
+        return True
+    except OSError as error:
+        assert error.errno == errno.EIO, error
+        return False
+
+
+def remount_if_unreadable(disk, server, topic=TOPIC):
+    """Follows a start without a remount after a failed write. Once such a page is reclaimed, some
+    kernels fail to read it until the next mount, and its partition must not open."""
+    unreadable = [int(path.parent.name.rsplit("-", 1)[1])
+                  for path in disk.path.glob("data/partitions/*/*.store") if not is_readable(path)]
+    if not unreadable:
+        return
+    client = Client(server.channel())
+    for partition in unreadable:
+        assert states(client, topic)[partition] == "failed", server.log()
+        assert is_refused(client, partition, topic), f"partition {partition} acknowledges"
+    server.stop()
+    disk.remount()
+    server.start()
 
 
 def sync_again(descriptor, path, content):
@@ -102,8 +128,8 @@ def test_the_device_serves_a_failed_write_until_it_is_evicted(faulty_disk):
     assert path.read_bytes() == b"a" * 4096
 
 
-@pytest.mark.parametrize("is_same_page_cache", [False, True], ids=["power-cut", "process-end"])
-def test_the_first_failed_sync_is_the_last(faulty_disk, make_server, chance, is_same_page_cache):
+@pytest.mark.parametrize("ending", ["power-cut", "process-end", "reclaimed-pages"])
+def test_the_first_failed_sync_is_the_last(faulty_disk, make_server, chance, ending):
     """After a failed sync the partition acknowledges nothing, even when the device works again.
     After a restart all acknowledged records are there, and all visible ones survive a power cut."""
     server = make_server(faulty_disk)
@@ -123,10 +149,14 @@ def test_the_first_failed_sync_is_the_last(faulty_disk, make_server, chance, is_
         check_failed(server, client)
         server.crash()
         load.join()
-        if not is_same_page_cache:
+        if ending == "power-cut":
             faulty_disk.cut()
             faulty_disk.remount()
+        elif ending == "reclaimed-pages":
+            faulty_disk.reclaim()
         server.start()
+        if ending != "power-cut":
+            remount_if_unreadable(faulty_disk, server)
         client = Client(server.channel())
         ledger.check(client, load)
         # All records that are visible or acknowledged by now must be on the disk.

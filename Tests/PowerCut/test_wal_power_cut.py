@@ -7,6 +7,7 @@ import time
 import pytest
 from clients import Client
 from server import eventually
+from test_disk_errors import remount_if_unreadable
 from test_power_cut import CUTS, cut
 from workload import Ledger, Load
 
@@ -48,8 +49,8 @@ def test_nothing_acknowledged_is_lost_by_power_cuts(disk, make_server, chance):
     assert server.stop() == 0
 
 
-@pytest.mark.parametrize("fails", [False, True], ids=["sound", "failed-writeback"])
-def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_server, fails):
+@pytest.mark.parametrize("case", ["sound", "failed-writeback", "reclaimed-pages"])
+def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_server, case):
     """After a failed writeback the page cache has the records, and the disk has not."""
     server = make_server(faulty_disk)
     client = Client(server.channel())
@@ -68,13 +69,18 @@ def test_a_replay_is_durable_and_copies_only_after_an_error(faulty_disk, make_se
     stores = [path for path in (faulty_disk.path / "data").rglob("*.store")
               if values[-1] in path.read_bytes()]
     inodes = {path: path.stat().st_ino for path in stores}
+    fails = case != "sound"
     if fails:
         faulty_disk.fail()
         lost = [path for path in stores if not is_synced(path)]
         faulty_disk.heal()
         assert lost, "all was flushed already"
+    if case == "reclaimed-pages":
+        faulty_disk.reclaim()
     server.start()
     assert REPLAYED in server.log()
+    if fails:
+        remount_if_unreadable(faulty_disk, server, TOPIC)
     copied = [path for path in stores if path.stat().st_ino != inodes[path]]
     # A store whose last sector has only zeros is copied too. After an error, the device may have
     # taken any of the writes, so only the power cut shows whether the right stores were copied.
