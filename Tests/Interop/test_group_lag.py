@@ -28,9 +28,7 @@ def commit(admin, offsets):
     eventually(attempt, 2 * SECONDS, "all commits")
 
 
-def lags(server, *arguments):
-    # Descriptions of 4 MiB take the test build about eight seconds of CPU time.
-    seconds = 5 * SECONDS
+def lags(server, *arguments, seconds=SECONDS):
     return json.loads(server.command(
         "group", "lag", *arguments, "--timeout", f"{seconds}s", "-o", "json", within=seconds))
 
@@ -73,7 +71,9 @@ def test_descriptions_that_exceed_a_message_come_in_pages(cluster):  # noqa: F81
         groups.ListGroupsRequest(describe=True), timeout=SECONDS)
     assert page.next_page_token and page.ByteSize() < 4 << 20
     assert [each.group for each in page.descriptions] == list(page.groups)
-    found = [each for each in lags(cluster.servers[2], "--all") if each["group"] in offsets]
+    # Descriptions of 4 MiB take the test build about eight seconds of CPU time.
+    found = [each for each in lags(cluster.servers[2], "--all", seconds=5 * SECONDS)
+             if each["group"] in offsets]
     assert [each["group"] for each in found] == list(offsets)
     assert all([partition["metadata"][:4000] for partition in each["partitions"]] == [metadata] * 12
                for each in found)
