@@ -18,9 +18,6 @@ struct ReplicaModel {
         init(_ description: String) { self.description = description }
     }
 
-    /// The simulated disk stopped the machine during a step.
-    private struct Stopped: Error {}
-
     private var generator: SplitMix64
     private var settings = LogSettings()
     private let disk: SimulatedFileSystem
@@ -288,7 +285,6 @@ struct ReplicaModel {
             log.endSync(ticket, result)
             self.ticket = nil
             if let failure = log.failure { throw LogError.failed(failure) }
-            if disk.isStopped { throw LogError.closed }
         } else if chance(50) {
             note("sync of \(lastIndex)")
             mayStop()
