@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Running clients of a standalone server, whose topic is deleted and created again."""
+"""Running clients of a topic that is deleted and created again."""
 
 import confluent_kafka
 import pytest
 
+from cluster import SECONDS, Cluster
 from server import eventually
+from test_cluster_recovery import run
 
 
 def recreate(server):
@@ -73,3 +75,33 @@ def test_leader_epochs_rise_across_restarts(make_server, restart):
         server.start()
     server.command("topic", "create", "orders")
     assert epoch(server) > last
+
+
+def test_leader_epochs_rise_above_those_of_a_recovered_replica_that_is_down(
+        binary, tmp_path, request):
+    cluster = Cluster(binary, tmp_path, 4)
+    request.addfinalizer(cluster.kill)
+    servers = cluster.start().servers
+
+    def succeed(*command):
+        eventually(lambda: run(binary, servers[1], *command).returncode == 0, 4 * SECONDS,
+                   " ".join(command))
+
+    servers[1].command("topic", "create", "orders", "--replicas", 1)
+    succeed("cluster", "move", "orders", "0", "--to", "4", "--wait")
+    cluster.wait_until_in_sync("__cordwood_groups")
+    servers.pop(4).kill()
+    succeed("cluster", "recover", "4", "--yes")
+    last = epoch(servers[1])
+    cluster.wait_until_in_sync("__cordwood_groups")
+    holder = cluster.leader("orders")
+
+    # After a restart, only the replica knows the term in which the recovery has continued.
+    cluster.kill()
+    del servers[holder]
+    for server in servers.values():
+        server.start()
+    asked = min(servers)
+    servers[asked].command("topic", "delete", "orders", "--yes")
+    servers[asked].command("topic", "create", "orders", "--replicas", 1)
+    assert epoch(servers[asked]) > last

@@ -12,6 +12,9 @@ internal import Replication
 /// Each operation continues once its event is applied here; ``Proposals/awaitEffect(then:)`` waits for
 /// the other servers.
 package final class TopicChanges {
+    /// The terms that the replicas of each partition have reported, by server.
+    private typealias StoredTerms = [GroupID: [UInt32: Term]]
+
     /// Milliseconds for which a deletion waits for the terms of replicas.
     private static let termPatience: Int64 = 1000
     /// The settings that only Cordwood has, which a replacement of all settings keeps.
@@ -199,17 +202,16 @@ package final class TopicChanges {
     package func delete(
         _ name: String, id: TopicID? = nil, then completion: @escaping Completion<Void>
     ) {
-        findStoredTerm(of: name) { [self] in delete(name, id: id, storedTerm: $0, then: completion)
-        }
+        findStoredTerms(of: name) { [self] in delete(name, id: id, stored: $0, then: completion) }
     }
 
-    /// Asks the replicas of a topic's partitions without a known leader for their highest term.
+    /// Asks the replicas of a topic's partitions without a known leader for their terms.
     ///
     /// A server that has restarted since their last election has heard of no term at all.
-    private func findStoredTerm(of name: String, then resume: @escaping (Term) -> Void) {
+    private func findStoredTerms(of name: String, then resume: @escaping (StoredTerms) -> Void) {
         let view = context.view
         guard view.state.featureLevel >= ClusterState.epochLevel, let topic = view.state.topic(name)
-        else { return resume(.zero) }
+        else { return resume([:]) }
         let servers = topic.placements.enumerated()
             .filter { view.leader(of: GroupID(topic: topic.id, partition: $0.0))?.server == nil }
             .flatMap { $0.1.replicas.map(\.server) }
@@ -217,15 +219,33 @@ package final class TopicChanges {
             RemainsCall(lost: [], isFinal: false),
             from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.termPatience
         ) { responses in
-            let replicas = responses.values.flatMap(\.replicas).filter {
-                $0.group.topic == topic.id
+            var stored: StoredTerms = [:]
+            for (server, response) in responses {
+                for replica in response.replicas where replica.group.topic == topic.id {
+                    stored[replica.group, default: [:]][server] = replica.survivor.term
+                }
             }
-            resume(replicas.map(\.survivor.term).max() ?? .zero)
+            resume(stored)
         }
     }
 
+    /// The highest term that a topic's partitions may have had, besides those of known leaders.
+    ///
+    /// Only a replica that has not reported may know the term in which a recovery has continued.
+    private func highestTerm(of topic: ClusterState.Topic, _ stored: StoredTerms) -> Term {
+        topic.placements.enumerated().flatMap { number, placement -> [Term] in
+            let group = GroupID(topic: topic.id, partition: number)
+            let reported = stored[group] ?? [:]
+            let isKnown =
+                context.view.leader(of: group)?.server != nil
+                || placement.replicas.allSatisfy { reported[$0.server] != nil }
+            return reported.values + (isKnown ? [] : [TermBound.after(placement, of: topic)])
+        }.max() ?? .zero
+    }
+
     private func delete(
-        _ name: String, id: TopicID?, storedTerm: Term, then completion: @escaping Completion<Void>
+        _ name: String, id: TopicID?, stored: StoredTerms,
+        then completion: @escaping Completion<Void>
     ) {
         let decide: Proposals.Decision = { [self] state throws(Fault) in
             let topic = try changeable(name)
@@ -236,11 +256,12 @@ package final class TopicChanges {
                 context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
             }
             guard state.featureLevel >= ClusterState.epochLevel else {
-                if !context.settings.layout.hasPeers { countDeletion(of: terms + [storedTerm]) }
+                if !context.settings.layout.hasPeers { countDeletion(of: terms) }
                 return [.topicDeleted(id: topic.id)]
             }
             try gate.mark(ClusterState.epochLevel)
-            let lastTerm = max(topic.initialTerm, terms.reduce(storedTerm, max).rawValue)
+            let highest = terms.reduce(highestTerm(of: topic, stored), max)
+            let lastTerm = max(topic.initialTerm, highest.rawValue)
             // `cluster recover` may raise a term before the event is committed.
             return [.topic(.delete(id: topic.id, lastTerm: lastTerm + Survivors.termGap))]
         }

@@ -43,8 +43,6 @@ package final class MajorityRecovery {
     private static let connectionTime: Int64 = 10_000
     /// How often the replicas are listed again, and the milliseconds before each time.
     private static let (relistingsMax, relistingPause): (Int, Int64) = (50, 100)
-    /// The terms that a partition without any replica left is assumed to have used in each assignment.
-    private static let termsPerAssignment: UInt64 = 1 << 16
 
     private let context: ControlContext
     private let proposals: Proposals
@@ -369,14 +367,12 @@ package final class MajorityRecovery {
 
     /// A term above those of a partition's lost replicas, which no remaining server may know.
     ///
-    /// Each recovery raises the partition's assignment. Clients and share groups would take a term that
-    /// is used again for the same log.
+    /// Clients and share groups would take a term that is used again for the same log.
     private func termBound(of group: GroupID) -> Term {
         guard let topic = context.state.topic(id: group.topic),
             let placement = context.state.placement(of: group)
         else { return .zero }
-        let rise = UInt64(placement.assignment) * Self.termsPerAssignment
-        return Term(topic.initialTerm + min(rise, ClusterState.termFloorMax / 2))
+        return TermBound.before(placement, of: topic)
     }
 
     private func losses(without lost: Set<UInt32>, _ survey: Survey) -> ClusterLosses {
