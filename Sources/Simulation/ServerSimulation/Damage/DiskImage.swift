@@ -12,7 +12,7 @@ struct DiskImage {
     let disk: SimulatedFileSystem
     let store: StoreID
     let start: StartID?
-    /// Whether the server was the only voter of a group, and so would ask nobody before it leads again.
+    /// Whether the server may have been the only voter of a group, which asks nobody before it leads again.
     let hasOnlyVoter: Bool
 
     /// Takes images of all disks every now and then, until the faults end.
@@ -25,11 +25,24 @@ struct DiskImage {
                     DiskImage(
                         disk: process.machine.disk.copy(seed: 0), store: process.identity.store,
                         start: process.membership?.start,
-                        hasOnlyVoter: process.shards.replicas.contains {
-                            $0.raft.configuration.voters == [$0.id]
-                        }))
+                        hasOnlyVoter: mayBeOnlyVoter(process, in: world.history.state)))
             }
             keepTaking(in: world, random)
+        }
+    }
+
+    /// A replica that is closed, as after a failed sync, counts unless its settled placement rules that out.
+    private static func mayBeOnlyVoter(_ process: ServerProcess, in state: ClusterState) -> Bool {
+        let shards = process.shards
+        guard shards.replica(of: .metadata) != nil,
+            !shards.replicas.contains(where: { $0.raft.configuration.voters == [$0.id] })
+        else { return true }
+        return state.topics.contains { topic in
+            topic.placements.enumerated().contains { number, placement in
+                placement.replicas.contains { $0.server == process.number }
+                    && (!placement.isSettled || placement.wanted.voters == [process.number])
+                    && shards.replica(of: GroupID(topic: topic.id, partition: number)) == nil
+            }
         }
     }
 }
