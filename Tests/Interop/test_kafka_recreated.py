@@ -84,8 +84,8 @@ def test_leader_epochs_rise_above_those_of_a_recovered_replica_that_is_down(
     servers = cluster.start().servers
 
     def succeed(*command):
-        eventually(lambda: run(binary, servers[1], *command).returncode == 0, 4 * SECONDS,
-                   " ".join(command))
+        eventually(lambda: run(binary, servers[min(servers)], *command).returncode == 0,
+                   4 * SECONDS, " ".join(command))
 
     servers[1].command("topic", "create", "orders", "--replicas", 1)
     succeed("cluster", "move", "orders", "0", "--to", "4", "--wait")
@@ -93,6 +93,7 @@ def test_leader_epochs_rise_above_those_of_a_recovered_replica_that_is_down(
     servers.pop(4).kill()
     succeed("cluster", "recover", "4", "--yes")
     last = epoch(servers[1])
+    assert last > 65536
     cluster.wait_until_in_sync("__cordwood_groups")
     holder = cluster.leader("orders")
 
@@ -101,7 +102,6 @@ def test_leader_epochs_rise_above_those_of_a_recovered_replica_that_is_down(
     del servers[holder]
     for server in servers.values():
         server.start()
-    asked = min(servers)
-    servers[asked].command("topic", "delete", "orders", "--yes")
-    servers[asked].command("topic", "create", "orders", "--replicas", 1)
-    assert epoch(servers[asked]) > last
+    succeed("topic", "delete", "orders", "--yes")
+    succeed("topic", "create", "orders", "--replicas", "1")
+    assert epoch(servers[min(servers)]) > last

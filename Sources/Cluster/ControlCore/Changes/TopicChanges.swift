@@ -205,7 +205,7 @@ package final class TopicChanges {
         findStoredTerms(of: name) { [self] in delete(name, id: id, stored: $0, then: completion) }
     }
 
-    /// Asks the replicas of a topic's partitions without a known leader for their terms.
+    /// Asks the replicas of a topic's partitions without a connected leader for their terms.
     ///
     /// A server that has restarted since their last election has heard of no term at all.
     private func findStoredTerms(of name: String, then resume: @escaping (StoredTerms) -> Void) {
@@ -213,7 +213,7 @@ package final class TopicChanges {
         guard view.state.featureLevel >= ClusterState.epochLevel, let topic = view.state.topic(name)
         else { return resume([:]) }
         let servers = topic.placements.enumerated()
-            .filter { view.leader(of: GroupID(topic: topic.id, partition: $0.0))?.server == nil }
+            .filter { !hasConnectedLeader(GroupID(topic: topic.id, partition: $0.0)) }
             .flatMap { $0.1.replicas.map(\.server) }
         context.gather(
             RemainsCall(lost: [], isFinal: false),
@@ -231,16 +231,24 @@ package final class TopicChanges {
 
     /// The highest term that a topic's partitions may have had, besides those of known leaders.
     ///
-    /// Only a replica that has not reported may know the term in which a recovery has continued.
+    /// A majority of the voters knows the term of each leader. Without their reports, a recovery may have
+    /// raised it unnoticed.
     private func highestTerm(of topic: ClusterState.Topic, _ stored: StoredTerms) -> Term {
         topic.placements.enumerated().flatMap { number, placement -> [Term] in
             let group = GroupID(topic: topic.id, partition: number)
             let reported = stored[group] ?? [:]
+            let voters = placement.wanted.voters
             let isKnown =
-                context.view.leader(of: group)?.server != nil
+                hasConnectedLeader(group)
                 || placement.replicas.allSatisfy { reported[$0.server] != nil }
+                || placement.isSettled && voters.count { reported[$0] != nil } > voters.count / 2
             return reported.values + (isKnown ? [] : [TermBound.after(placement, of: topic)])
         }.max() ?? .zero
+    }
+
+    /// A server without a replica of a group names its last leader even if that is lost.
+    private func hasConnectedLeader(_ group: GroupID) -> Bool {
+        context.view.leader(of: group)?.server.map(context.view.isConnected) == true
     }
 
     private func delete(

@@ -6,7 +6,8 @@ internal import Records
 /// Bounds the terms of a partition by the cluster state alone, for when no replica can be asked.
 ///
 /// Each recovery raises the partition's assignment, and continues at most a little above the bound of
-/// the assignments before the new one.
+/// the assignments before the new one. A restore into a new cluster keeps the terms and resets the
+/// assignment, so the bound misses the recoveries before it.
 enum TermBound {
     /// The terms that a partition is assumed to use in each assignment.
     private static let termsPerAssignment: UInt64 = 1 << 16
