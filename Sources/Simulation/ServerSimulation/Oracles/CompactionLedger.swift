@@ -19,6 +19,10 @@ final class CompactionLedger {
 
     private let timeline: Timeline
     private var logs: [GroupID: [Offset: Entry]] = [:]
+    /// The offset up to which any replica of each partition was read.
+    private var readEnds: [GroupID: Offset] = [:]
+    /// The offsets that were deleted behind an open transaction, and so never read.
+    private var gaps: [GroupID: [Range<Offset>]] = [:]
     /// The time until which each topic was compacted.
     private var ends: [TopicID: Int64] = [:]
     /// The lowest `delete.retention.ms` that each topic has had.
@@ -41,7 +45,9 @@ final class CompactionLedger {
 
     /// Takes the committed records of a replica from an offset on, and returns the offset after them.
     func read(_ replica: Replica, from start: Offset, mayDiffer: Bool) -> Offset {
-        let group = replica.group
+        let (group, logStart) = (replica.group, replica.log.logStartOffset)
+        let readEnd = readEnds[group] ?? .zero
+        if readEnd < logStart { gaps[group, default: []].append(readEnd..<logStart) }
         // A damaged log is read again after its repair.
         let end = try? replica.forEachRecord(from: start) { record in
             let known = logs[group]?[record.offset]?.record
@@ -51,12 +57,18 @@ final class CompactionLedger {
             }
             logs[group, default: [:]][record.offset] = Entry(record: record, time: timeline.now)
         }
+        readEnds[group] = max(readEnd, logStart, end ?? start)
         return end ?? start
     }
 
     /// The committed records of a partition, ascending, and when a replica first showed each.
     func history(of group: GroupID) -> [(record: Record, time: Int64)] {
         (logs[group] ?? [:]).sorted { $0.key < $1.key }.map { ($1.record, $1.time) }
+    }
+
+    /// Whether the history of a partition may lack committed records from one offset up to another.
+    func hasGap(from start: Offset, upTo end: Offset, of group: GroupID) -> Bool {
+        gaps[group]?.contains { start < $0.upperBound && $0.lowerBound < end } == true
     }
 
     /// Whether a record of a compacted topic is a tombstone or superseded.

@@ -92,11 +92,6 @@ struct RestoreCheck {
                 timeline.fail("offset \(offset) of \(name) has changed")
             }
         }
-        // The history of a deleted topic ends at an open transaction, before the records that supersede others.
-        guard
-            source.history.state.topic(id: row.log.topic) != nil
-                || replica.log.settings.compaction == nil
-        else { return }
         for (record, time) in history where record.offset >= start && records[record.offset] == nil
         {
             let isPromised = time < promise(of: row) ?? .min
@@ -111,10 +106,22 @@ struct RestoreCheck {
             let isRemovable =
                 others.last?.offset ?? .zero > record.offset
                 || record.value == nil && others.allSatisfy { records[$0.offset] == nil }
-            guard !source.compactions.mayRemove(record.offset, of: replica.group) || !isRemovable
+            guard !source.compactions.mayRemove(record.offset, of: replica.group) || !isRemovable,
+                !mayHaveUnknownSuccessor(record.offset, in: replica)
             else { continue }
             timeline.fail("\(name) lacks offset \(record.offset)")
         }
+    }
+
+    /// Whether a restored replica may have compacted an offset for a record that the history lacks.
+    ///
+    /// The history stops at an open transaction, which the restore aborts. The source may have deleted the
+    /// records behind it, or the whole topic, before that transaction ended there.
+    private func mayHaveUnknownSuccessor(_ offset: Offset, in replica: Replica) -> Bool {
+        let (group, end) = (replica.group, replica.log.highWatermark)
+        guard replica.log.settings.compaction != nil, offset < end else { return false }
+        return source.history.state.topic(id: group.topic) == nil
+            || source.compactions.hasGap(from: offset, upTo: end, of: group)
     }
 
     private func deletesRecords(_ replica: Replica) -> Bool {
@@ -169,7 +176,8 @@ struct RestoreCheck {
                     let replica = heir.running.compactMap({ $0.shards.replica(of: record.group) })
                         .first,
                     record.offset >= replica.log.logStartOffset,
-                    !source.compactions.mayRemove(record.offset, of: record.group)
+                    !source.compactions.mayRemove(record.offset, of: record.group),
+                    !mayHaveUnknownSuccessor(record.offset, in: replica)
                 else { continue }
                 timeline.mark(.restoredOutputChecked)
                 if serials[record.group]?.contains(record.serial) != true {
