@@ -165,13 +165,13 @@ def test_the_protocol_needs_feature_level_8(make_server, has_cluster):
     with Wire(server.start()) as wire:
         eventually(lambda: has_feature(wire), SECONDS, "the feature level")
     # A standalone server can roll back until the first use, and then needs no more than level 8.
-    assert marks() == (["14"] if has_cluster else [])
+    assert marks() == (["15"] if has_cluster else [])
     member = start_member(server, "confluent", "early", "orders", protocol="consumer")
     try:
         settle([member], 1)
     finally:
         member.kill()
-    assert marks() == ["14" if has_cluster else "8"]
+    assert marks() == ["15" if has_cluster else "8"]
 
 
 def test_members_and_settings_survive_a_crash_and_the_founding_of_a_cluster(make_server):

@@ -49,9 +49,11 @@ extension ClusterState {
     package static let objectStorageLevel: UInt16 = 13
     /// The feature level from which topics can be mirrors.
     package static let mirrorsLevel: UInt16 = 14
+    /// The feature level from which the state has what guards the last copy of a record.
+    package static let lastCopyLevel: UInt16 = 15
 
     /// The highest feature level that this release knows.
-    public static let knownLevel = mirrorsLevel
+    public static let knownLevel = lastCopyLevel
 
     /// The servers that keep the feature level below ``knownLevel``, ascending.
     public var levelHolders: [UInt32] {

@@ -11,6 +11,8 @@ package struct RemoteSettings: Sendable, Equatable {
     /// The time between restore points.
     package var pointInterval = Duration.seconds(300)
     package var pointsKept = 288
+    /// The number of restore points from one sweep to the next.
+    package var sweepPoints = 12
 }
 
 extension Settings {

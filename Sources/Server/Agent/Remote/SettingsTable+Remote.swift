@@ -122,6 +122,12 @@ extension SettingsTable {
                 point needs them.
                 """
         ).shared,
+        .count(
+            "remote.sweep.points", \.remoteValues.sweepPoints, in: 1...10_000,
+            about: """
+                Number of restore points from one sweep to the next. A sweep looks for missing \
+                objects, and deletes the objects that no point needs.
+                """),
     ]
 
     /// Parses a URL in ASCII whose scheme is in lower case.

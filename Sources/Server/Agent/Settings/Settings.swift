@@ -327,6 +327,7 @@ extension Settings {
         broker.mirrors = mirrors
         broker.points.interval = remoteValues.pointInterval.milliseconds
         broker.points.count = remoteValues.pointsKept
+        broker.points.sweepCount = UInt64(remoteValues.sweepPoints)
         broker.sharedSettings = SharedSettings(shared)
         return broker
     }
