@@ -10,19 +10,21 @@ internal import Replication
 /// The committed records as they were before compaction; checks what the replicas leave of them.
 final class CompactionLedger {
     /// A committed record, and when a replica first showed it.
-    private struct Entry {
+    struct Entry {
         var record: Record
         var time: Int64
+        /// The high watermark of that replica.
+        var end: Offset
 
         var sentTime: Int64 { record.timestamp.rawValue - World.epoch }
     }
 
     private let timeline: Timeline
     private var logs: [GroupID: [Offset: Entry]] = [:]
-    /// The offset up to which any replica of each partition was read.
-    private var readEnds: [GroupID: Offset] = [:]
-    /// The offsets that were deleted behind an open transaction, and so never read.
-    private var gaps: [GroupID: [Range<Offset>]] = [:]
+    /// The records that were at or behind an open transaction, whatever their own outcome is.
+    ///
+    /// A deletion may take them before any reader of committed records sees them.
+    private var unstable: [GroupID: [Offset: Entry]] = [:]
     /// The time until which each topic was compacted.
     private var ends: [TopicID: Int64] = [:]
     /// The lowest `delete.retention.ms` that each topic has had.
@@ -45,9 +47,8 @@ final class CompactionLedger {
 
     /// Takes the committed records of a replica from an offset on, and returns the offset after them.
     func read(_ replica: Replica, from start: Offset, mayDiffer: Bool) -> Offset {
-        let (group, logStart) = (replica.group, replica.log.logStartOffset)
-        let readEnd = readEnds[group] ?? .zero
-        if readEnd < logStart { gaps[group, default: []].append(readEnd..<logStart) }
+        let (group, highWatermark) = (replica.group, replica.log.highWatermark)
+        readUnstable(replica)
         // A damaged log is read again after its repair.
         let end = try? replica.forEachRecord(from: start) { record in
             let known = logs[group]?[record.offset]?.record
@@ -55,25 +56,38 @@ final class CompactionLedger {
             if known != nil, !mayDiffer {
                 timeline.fail("offset \(record.offset) of \(replica.name) has changed")
             }
-            logs[group, default: [:]][record.offset] = Entry(record: record, time: timeline.now)
+            logs[group, default: [:]][record.offset] = Entry(
+                record: record, time: timeline.now, end: highWatermark)
         }
-        readEnds[group] = max(readEnd, logStart, end ?? start)
         return end ?? start
     }
 
-    /// The committed records of a partition, ascending, and when a replica first showed each.
-    func history(of group: GroupID) -> [(record: Record, time: Int64)] {
-        (logs[group] ?? [:]).sorted { $0.key < $1.key }.map { ($1.record, $1.time) }
+    private func readUnstable(_ replica: Replica) {
+        let (group, log) = (replica.group, replica.log)
+        let known = unstable[group]?.keys.max()?.advanced(by: 1) ?? .zero
+        // Another replica has the records of a damaged log.
+        _ = try? replica.forEachRecord(
+            from: max(known, log.lastStableOffset), isolation: .uncommitted
+        ) { record in
+            unstable[group, default: [:]][record.offset] = Entry(
+                record: record, time: timeline.now, end: log.highWatermark)
+        }
     }
 
-    /// Whether the history of a partition may lack committed records from one offset up to another.
-    func hasGap(from start: Offset, upTo end: Offset, of group: GroupID) -> Bool {
-        gaps[group]?.contains { start < $0.upperBound && $0.lowerBound < end } == true
+    /// The records of a partition that a reader of committed records could see at some time.
+    func visibleRecords(of group: GroupID) -> [Offset: Entry] { logs[group] ?? [:] }
+
+    /// All records that a partition has had below its high watermark, except some that were aborted.
+    func writtenRecords(of group: GroupID) -> [Offset: Entry] {
+        visibleRecords(of: group).merging(unstable[group] ?? [:]) { _, earlier in earlier }
     }
+
+    /// Whether a topic was compacted at any time.
+    func wasCompacted(_ topic: TopicID) -> Bool { ends[topic] != nil }
 
     /// Whether a record of a compacted topic is a tombstone or superseded.
     func mayRemove(_ offset: Offset, of group: GroupID) -> Bool {
-        guard ends[group.topic] != nil, let log = logs[group], let record = log[offset]?.record
+        guard wasCompacted(group.topic), let log = logs[group], let record = log[offset]?.record
         else {
             return false
         }

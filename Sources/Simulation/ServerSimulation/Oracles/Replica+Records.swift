@@ -27,25 +27,26 @@ extension Replica {
         )
     }
 
-    /// Replays the committed records from an offset on, the archived ones too.
+    /// Replays the records that a reader sees from an offset on, the archived ones too.
     @discardableResult
-    func forEachRecord(from start: Offset, _ body: (Record) throws(Fault) -> Void) throws(Fault)
-        -> Offset
-    {
-        let stable = wholeLog.limited(to: .committed)
-        var next = max(start, stable.logStartOffset)
-        while next < min(stable.snapshot.localStart, stable.highWatermark) {
+    func forEachRecord(
+        from start: Offset, isolation: Isolation = .committed,
+        _ body: (Record) throws(Fault) -> Void
+    ) throws(Fault) -> Offset {
+        let visible = wholeLog.limited(to: isolation)
+        var next = max(start, visible.logStartOffset)
+        while next < visible.highWatermark {
             let read = Result { () throws(LogError) in
-                try stable.read(from: next, bytesMax: 1 << 20)
+                try visible.read(from: next, bytesMax: 1 << 20)
             }
             let batches = try read.mapError { Fault($0, of: name) }.get()
             guard batches.nextOffset > next else {
                 throw Fault(.dataLoss, "offset \(next) is not read")
             }
-            for (record, _) in batches.filtered(for: .committed).records where record.offset >= next
+            for (record, _) in batches.filtered(for: isolation).records where record.offset >= next
             { try body(record) }
             next = batches.nextOffset
         }
-        return try stable.snapshot.forEachRecord(from: next, of: name, body)
+        return next
     }
 }

@@ -66,7 +66,7 @@ final class RemoteProbe {
         }
         // The heir of an heir has the records of the first point too.
         guard let point = drills[0].point, world.timeline.failure == nil else { return }
-        RestoreCheck(source: world, heir: drill.world, point: point).run()
+        RestoreCheck(source: world, heirs: drills.map(\.world), point: point).run()
     }
 
     /// Releases everything that refers to the worlds.

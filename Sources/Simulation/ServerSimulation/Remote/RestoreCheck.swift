@@ -14,9 +14,11 @@ internal import Replication
 /// Compares a restored cluster with what its source had committed before the point's round began.
 struct RestoreCheck {
     let source: World
-    let heir: World
+    /// The cluster that has restored the point, and those that have restored it in turn; the last is checked.
+    let heirs: [World]
     let point: RestorePoint
 
+    private var heir: World { heirs[heirs.count - 1] }
     private var timeline: Timeline { source.timeline }
 
     /// Whether the source has lost committed records, so that its offsets have had several.
@@ -46,20 +48,20 @@ struct RestoreCheck {
         if restored.registry.entries != point.state.registry.entries {
             timeline.fail("the schemas are not restored")
         }
-        var serials: [GroupID: Set<UInt64>] = [:]
+        var logs: [GroupID: RestoredLog] = [:]
         for row in point.partitions
         where !MirrorWorkload.owns(point.state.topic(id: row.log.topic)?.name ?? "") {
             for replica in heir.running.compactMap({ $0.shards.replica(of: row.log.group) }) {
-                let records = read(replica)
-                serials[replica.group] = Set(records.values.map(\.origin.serial))
+                let log = RestoredLog(read(replica), of: row, from: source, through: heirs)
+                logs[replica.group] = log
                 // The points of the first heir need not have a log that is no longer uploaded.
                 guard row.time != .none || restored.remote.ancestors.last == point.cluster else {
                     continue
                 }
-                check(replica, records, against: row)
+                check(replica, log, against: row)
             }
         }
-        if !isAmbiguous { checkOffsets(besides: serials) }
+        if !isAmbiguous { checkOffsets(besides: logs) }
         timeline.mark(.clusterRestored)
     }
 
@@ -75,7 +77,7 @@ struct RestoreCheck {
 
     // MARK: Records
 
-    private func check(_ replica: Replica, _ records: [Offset: Record], against row: PointRow) {
+    private func check(_ replica: Replica, _ log: RestoredLog, against row: PointRow) {
         let (name, start) = ("the restored \(replica.name)", replica.log.logStartOffset)
         if replica.log.highWatermark < row.end || replica.raft.term <= row.term {
             timeline.fail("\(name) has an earlier end or term than its point")
@@ -85,43 +87,16 @@ struct RestoreCheck {
             timeline.fail("\(name) begins at offset \(start), which its source has retained")
         }
         guard !isAmbiguous else { return }
-        let history = source.compactions.history(of: replica.group)
-        for (offset, record) in records.sorted(by: { $0.key < $1.key }) {
+        for (offset, record) in log.records.sorted(by: { $0.key < $1.key }) {
             source.transactions.noteVisible(record.origin.serial, in: "offset \(offset) of \(name)")
-            if history.contains(where: { $0.record.offset == offset && $0.record != record }) {
+            if log.written[offset]?.record != record {
                 timeline.fail("offset \(offset) of \(name) has changed")
             }
         }
-        for (record, time) in history where record.offset >= start && records[record.offset] == nil
-        {
-            let isPromised = time < promise(of: row) ?? .min
-            // A transaction that was open at the point is aborted.
-            guard
-                isPromised
-                    || record.offset < row.end && !source.transactions.has(record.origin.serial)
-            else { continue }
-            let others = history.map(\.record).filter {
-                $0.key == record.key && $0.offset < row.end
-            }
-            let isRemovable =
-                others.last?.offset ?? .zero > record.offset
-                || record.value == nil && others.allSatisfy { records[$0.offset] == nil }
-            guard !source.compactions.mayRemove(record.offset, of: replica.group) || !isRemovable,
-                !mayHaveUnknownSuccessor(record.offset, in: replica)
-            else { continue }
-            timeline.fail("\(name) lacks offset \(record.offset)")
+        for offset in log.required(promisedBefore: promise(of: row) ?? .min)
+        where offset >= start && !log.accounts(for: offset) {
+            timeline.fail("\(name) lacks offset \(offset)")
         }
-    }
-
-    /// Whether a restored replica may have compacted an offset for a record that the history lacks.
-    ///
-    /// The history stops at an open transaction, which the restore aborts. The source may have deleted the
-    /// records behind it, or the whole topic, before that transaction ended there.
-    private func mayHaveUnknownSuccessor(_ offset: Offset, in replica: Replica) -> Bool {
-        let (group, end) = (replica.group, replica.log.highWatermark)
-        guard replica.log.settings.compaction != nil, offset < end else { return false }
-        return source.history.state.topic(id: group.topic) == nil
-            || source.compactions.hasGap(from: offset, upTo: end, of: group)
     }
 
     private func deletesRecords(_ replica: Replica) -> Bool {
@@ -133,7 +108,7 @@ struct RestoreCheck {
     // MARK: Offsets
 
     /// Checks that the promised commits are there, and that no restored input lacks its output.
-    private func checkOffsets(besides serials: [GroupID: Set<UInt64>]) {
+    private func checkOffsets(besides logs: [GroupID: RestoredLog]) {
         // An offset is clamped to its partition's end, so the clients repeat it as metadata.
         var restored: [String: [UInt128: Int64]] = [:]
         for log in (0..<GroupsTopic.partitionCount).map({
@@ -175,12 +150,10 @@ struct RestoreCheck {
                     }),
                     let replica = heir.running.compactMap({ $0.shards.replica(of: record.group) })
                         .first,
-                    record.offset >= replica.log.logStartOffset,
-                    !source.compactions.mayRemove(record.offset, of: record.group),
-                    !mayHaveUnknownSuccessor(record.offset, in: replica)
+                    let log = logs[record.group], record.offset >= replica.log.logStartOffset
                 else { continue }
                 timeline.mark(.restoredOutputChecked)
-                if serials[record.group]?.contains(record.serial) != true {
+                if !log.accounts(for: record.offset) {
                     timeline.fail(
                         "a restored offset lacks its output, offset \(record.offset) of \(replica.name)"
                     )
