@@ -7,6 +7,8 @@ from typing import Any
 
 from .released_cluster import Cluster
 
+# The release whose cluster has users, quotas and a group of the consumer protocol.
+RELEASE = "3a36f178"
 PREPARATION = [
     "cert ca", "cert server --uri spiffe://example.org/server", "cert client stolen",
     "cert refuse certs/stolen-client.pem --note lost",
@@ -17,9 +19,9 @@ COMMANDS = [
     "cluster status -o json", "cluster servers -o json", BALANCE,
     "topic list -o json", "topic describe orders -o json", "topic describe table -o json",
     "group lag group-0 -o json", "group describe group-4 -o json",
-    "top -n 1 --interval 100ms -o json", "trace show {trace} -o json", "acl list -o json",
-    "acl check billing read --topic orders -o json", "user list -o json", "quota list -o json",
-    "cert show certs/server.pem -o json", "cert refused -o json",
+    "top -n 1 --interval 100ms -o json", "trace show {trace} -o json", "trace list -o json",
+    "acl list -o json", "acl check billing read --topic orders -o json", "user list -o json",
+    "quota list -o json", "cert show certs/server.pem -o json", "cert refused -o json",
     "cert check {tls} --ca certs/ca.pem -o json"]
 # Fields whose content depends on timing. Only their presence is promised.
 VOLATILE = {"attributes", "links", "produce_p99", "sync_p99", "latency"}

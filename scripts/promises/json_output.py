@@ -21,7 +21,7 @@ import threading
 import time
 from collections.abc import Iterator
 
-from . import cluster_output
+from . import cluster_output, feature_output
 
 # Commands that need no server.
 LOCAL = [
@@ -63,7 +63,7 @@ SECONDS = 60
 def commands():
     """The commands that are run, without their arguments."""
     lines = ["dev -o json", *LOCAL, *REMOTE, *FOLLOWING, *STOPPED, cluster_output.TRACE,
-             *cluster_output.COMMANDS]
+             *cluster_output.COMMANDS, *feature_output.COMMANDS]
     return {name(line) for line in lines}
 
 
