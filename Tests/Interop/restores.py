@@ -176,7 +176,8 @@ class Site(Cluster):
     def wait_for_sweep(self):
         """Waits until a sweep has begun, and decided what it deletes."""
         number = max(self.points()) + 1
-        self.wait_for_point(number + -number % POINTS_PER_SWEEP + 1)
+        interval = self.first.settings.get("remote.sweep.points", POINTS_PER_SWEEP)
+        self.wait_for_point(number + -number % interval + 1)
 
     def restore(self, source, *options):
         output = self.run("cluster", "restore", source.id, *options, "--yes")

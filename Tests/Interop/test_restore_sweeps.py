@@ -9,6 +9,7 @@ from server import eventually
 from stores import bucket, object_store  # noqa: F401
 
 FEW_POINTS = {"remote.points": 2}
+FREQUENT_SWEEPS = {"remote.sweep.points": 1}
 HELD = "nothing is deleted"
 
 
@@ -28,7 +29,7 @@ def make_garbage(site, topic="garbage"):
 
 
 def test_garbage_is_deleted_and_the_oldest_kept_point_stays_whole(make_site, bucket):
-    site = make_site(settings=FEW_POINTS)
+    site = make_site(settings={**FEW_POINTS, **FREQUENT_SWEEPS})
     garbage = make_garbage(site, "orders") | site.keys("points/")
     values, folder = site.read("orders"), site.folder("orders")
     site.write("deleted", ["one"])
@@ -45,11 +46,13 @@ def test_garbage_is_deleted_and_the_oldest_kept_point_stays_whole(make_site, buc
     assert bucket.list().keys() >= foreign
     assert site.read("orders") == values and "bucket-failure" not in site.problems()
     site.vanish()
-    assert make_site().restore(site, "--point", site.points()[0]).read("orders") == values
+    # The sweep that deletes the point before the kept ones may not have ended.
+    oldest = site.points()[-FEW_POINTS["remote.points"]]
+    assert make_site().restore(site, "--point", oldest).read("orders") == values
 
 
 def test_deleted_records_stay_until_no_kept_point_has_them(make_site):
-    site = make_site(settings={"remote.points": 100})
+    site = make_site(settings={"remote.points": 100, **FREQUENT_SWEEPS})
     site.run("topic", "create", "orders", *TIERED)
     values = site.write_evicted("orders")
     site.write("deleted", ["one"])

@@ -177,17 +177,22 @@ def test_a_follower_that_was_down_during_an_eviction_leads(cluster):
 
 def test_a_leader_dies_during_an_upload(cluster):
     topic = wait_for_eviction(cluster, create(cluster).write(2))
-    before = len(topic.requests(cluster.bucket))
+    dead, before = topic.server, len(topic.requests(cluster.bucket))
     cluster.bucket.proxy.hang()
     try:
         topic.write(2)
         eventually(lambda: len(topic.requests(cluster.bucket)) > before, SECONDS, "the upload")
-        topic.server.crash()
-        topic.server.start()
-        cluster.wait_until_in_sync(topic.name)
-        hand_over(cluster, topic, 2).write()
+        dead.crash()
+        cluster.bucket.proxy.resume()
+        successor = eventually(lambda: {cluster.leader(topic.name)} - {1}, SECONDS, "a failover")
+        topic.server = cluster.servers[successor.pop()]
+        topic.check()
+        topic.write().wait_for_eviction().check()
     finally:
         cluster.bucket.proxy.resume()
+        if not dead.is_running():
+            dead.start()
+    cluster.wait_until_in_sync(topic.name)
     wait_for_eviction(cluster, topic)
     hand_over(cluster, topic, 1).check()
 
