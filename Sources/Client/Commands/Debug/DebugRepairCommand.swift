@@ -19,6 +19,7 @@ struct DebugRepairCommand: Verb {
             "cordwood debug repair /var/lib/cordwood",
             "cordwood debug repair /var/lib/cordwood --yes -o json",
             """
+            The command first lists the offsets that it would discard, and asks. \
             Damaged bytes are left in place and marked as a gap with the lost offsets. Intact logs \
             are not changed. A transaction whose outcome is lost counts as aborted, and the command \
             lists its offsets. Missing folders, and the damaged journal or id of a single server, are \
@@ -35,6 +36,11 @@ struct DebugRepairCommand: Verb {
         replica, and do not restore a backup (docs/durability.md#damage).
         """
 
+    private struct DamagedLog: Sendable {
+        var log: StoredLog
+        var damages: [Damage]
+    }
+
     @Argument(help: "A data directory, or the directory of one log.", completion: .directory)
     var directory: String
 
@@ -49,8 +55,11 @@ struct DebugRepairCommand: Verb {
         let calls = BlockingCalls(label: "repair")
         // A call may end a moment after its result is there, and must not hold the lock that long.
         let (all, wal, dataDirectory) = (logs.logs, logs.wal, logs.dataDirectory)
-        func findDamaged(on files: any FileSystem) async throws -> [StoredLog] {
-            try await calls.run { try all.filter { try !$0.verify(on: files).isSound } }
+        func findDamaged(on files: any FileSystem) async throws -> [DamagedLog] {
+            try await calls.run {
+                try all.map { DamagedLog(log: $0, damages: try $0.verify(on: files).damages) }
+                    .filter { !$0.damages.isEmpty }
+            }
         }
         let inspection = try await calls.run { try wal?.inspect() }
         var damaged = try await findDamaged(on: inspection?.view ?? disk)
@@ -58,7 +67,7 @@ struct DebugRepairCommand: Verb {
         if damaged.isEmpty, losses.isEmpty, logs.losses.isEmpty {
             session.console.say("no damage found")
         } else {
-            try await confirm(damagedCount: damaged.count, losses, logs, session)
+            try await confirm(damaged, losses, logs, session)
         }
         // A repair changes bytes that records of the write-ahead log could overwrite later.
         let count = try await calls.run { try wal?.replay(acceptsLoss: true) ?? 0 }
@@ -69,7 +78,7 @@ struct DebugRepairCommand: Verb {
         }
         for note in files?.notes ?? [] { session.console.say(note) }
         var rows: [[Listing.Field]] = []
-        for log in damaged {
+        for log in damaged.map(\.log) {
             let report = try await calls.run { try log.repair(on: disk) }
             rows.append(Self.row(report, name: logs.names.name(of: log.path), of: log, session))
         }
@@ -130,11 +139,30 @@ struct DebugRepairCommand: Verb {
         ]
     }
 
+    /// Describes what the repair of a log gives up.
+    private static func loss(of damaged: DamagedLog) -> String {
+        let ranges = damaged.damages.map(\.offsets).filter { !$0.isEmpty }
+        guard !ranges.isEmpty else { return "damaged files, in which no record is known" }
+        let offsets = ranges.map { "\($0.lowerBound) to \($0.upperBound - 1)" }
+        let consequence =
+            switch LogNames.folder(of: damaged.log.path) {
+            case "meta": "topics, settings and rules may lose their changes"
+            case DataDirectory.groupsName: "groups may lose committed offsets"
+            default: "transactions that ended there count as aborted"
+            }
+        return "\(HumanText.noun(ranges.reduce(0) { $0 + $1.count }, "record")) at offsets "
+            + "\(offsets.joined(separator: ", ")); \(consequence)"
+    }
+
     private func confirm(
-        damagedCount: Int, _ losses: [WALError], _ logs: LogDirectories, _ session: Session
+        _ damaged: [DamagedLog], _ losses: [WALError], _ logs: LogDirectories, _ session: Session
     ) async throws {
         for loss in logs.losses { session.console.say("damaged: \(loss)") }
         for loss in losses { session.console.say("damaged: \(loss)") }
+        for entry in damaged {
+            let name = logs.names.name(of: entry.log.path)
+            session.console.say("to discard: \(name): \(Self.loss(of: entry))")
+        }
         if logs.isInCluster {
             session.console.say(
                 "warning: this server belongs to a cluster, and a repair discards records that "
@@ -142,7 +170,7 @@ struct DebugRepairCommand: Verb {
         }
         guard !yes else { return }
         let places = [
-            damagedCount > 0 ? HumanText.noun(damagedCount, "log") : nil,
+            damaged.isEmpty ? nil : HumanText.noun(damaged.count, "log"),
             losses.isEmpty ? nil : "the write-ahead log",
             logs.losses.isEmpty ? nil : "the files beside the logs",
         ]

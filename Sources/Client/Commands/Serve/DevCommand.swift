@@ -5,7 +5,6 @@ internal import ArgumentParser
 internal import Bytes
 internal import Disk
 internal import Faults
-internal import Foundation
 internal import Logging
 internal import PosixDisk
 
@@ -24,7 +23,7 @@ struct DevCommand: Verb {
 
     static var handlesSignals: Bool { true }
 
-    @Flag(help: "Delete existing data before starting.")
+    @Flag(help: "Delete all topics and groups in the data directory before starting.")
     var fresh = false
 
     @Option(
@@ -68,7 +67,7 @@ struct DevCommand: Verb {
         guard servers == 1 else {
             return try await runCluster(like: settings, certificates, in: session)
         }
-        if fresh { try DevelopmentData.wipe(settings.dataDirectory) }
+        if fresh { report(wiped: try DevelopmentData.wipe(settings.dataDirectory), session) }
         let format = output
         try await NodeProcess.run(settings, in: session) { node in
             let ready = ReadyMessage(
@@ -85,11 +84,15 @@ struct DevCommand: Verb {
         }
     }
 
+    private func report(wiped directories: [String], _ session: Session) {
+        for path in directories { session.console.say("deleted the topics and groups in \(path)") }
+    }
+
     private func runCluster(
         like settings: Settings, _ certificates: DevCertificates?, in session: Session
     ) async throws {
         let all = try DevCluster.settings(servers, like: settings)
-        if fresh { try DevelopmentData.wipeCluster(settings.dataDirectory) }
+        if fresh { report(wiped: try DevelopmentData.wipeCluster(settings.dataDirectory), session) }
         let format = output
         try await NodeProcess.runCluster(all, like: settings, in: session) { nodes in
             let ready = ClusterReadyMessage(
@@ -177,55 +180,6 @@ struct ReadyMessage: Equatable {
             .init("data_dir", .string(dataDirectory)),
             .init("ready_ms", .decimal(time.seconds * 1000)),
         ]
-    }
-}
-
-/// The data directory of a development server.
-enum DevelopmentData {
-    /// The file that identifies a data directory.
-    private static let mark = "store.id"
-
-    /// Deletes the data of all servers of a cluster.
-    static func wipeCluster(_ path: String) throws(Fault) {
-        for name in try content(of: path, on: PosixFileSystem()) where DevCluster.isFolder(name) {
-            try wipe(path + "/" + name)
-        }
-    }
-
-    /// Deletes the contents of a data directory; refuses any other folder.
-    ///
-    /// The data of a cluster's servers stays, and so do the certificates.
-    static func wipe(_ path: String) throws(Fault) {
-        let disk = PosixFileSystem()
-        let names = try content(of: path, on: disk).filter {
-            !DevCluster.isFolder($0) && $0 != DevCertificates.folder
-        }
-        if names.isEmpty { return }
-        guard names.contains(mark) else {
-            throw Fault(
-                .dataDirectoryUnusable, "refusing to wipe \(path): it is not a data directory",
-                hint: "Specify another directory with --data-dir.")
-        }
-        let lock = try DataLock.take(path, on: disk)
-        // Delete the identifying file last, so that an interrupted wipe can be repeated.
-        for name in names.filter({ $0 != mark && $0 != DataLock.name }) + [mark] {
-            do {
-                try FileManager.default.removeItem(atPath: path + "/" + name)
-            } catch {
-                throw Fault(.dataDirectoryUnusable, "\(path)/\(name) cannot be removed: \(error)")
-            }
-        }
-        withExtendedLifetime(lock) {}
-    }
-
-    private static func content(
-        of path: String, on disk: PosixFileSystem
-    ) throws(Fault) -> [String] {
-        do throws(FileError) {
-            return try disk.status(of: path) == nil ? [] : try disk.list(path)
-        } catch {
-            throw Fault(error)
-        }
     }
 }
 
