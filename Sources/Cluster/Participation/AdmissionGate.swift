@@ -57,6 +57,9 @@ package struct AdmissionGate<Write> {
         }
     }
 
+    /// Whether writes of a claim are held.
+    package func holds(_ claim: Claim) -> Bool { place(of: claim) != nil }
+
     private func place(of claim: Claim) -> Int? {
         parked[claim.producer.id]?.firstIndex { $0.claim == claim }
     }

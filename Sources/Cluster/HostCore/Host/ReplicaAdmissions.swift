@@ -88,6 +88,8 @@ package struct ReplicaAdmissions<Batch: QueuedBatch> {
         if gate.isEmpty { term = replica.raft.term }
         let claim = Claim(
             id: id, producer: header.producer, participant: replica.group.participant, adds: adds)
+        // A header alone begins no transaction, but its first attempt may be waiting here.
+        guard !batch.buffer.isHeaderOnly || gate.holds(claim) else { return false }
         gate.park(batch, of: claim, sequence: header.baseSequence)
         for transaction in lastEnded { gate.noteEnd(of: transaction) }
         return true

@@ -3,6 +3,7 @@
 internal import AccessCore
 internal import BrokerRuntime
 internal import ClusterCore
+internal import CommitLog
 internal import Faults
 internal import KafkaProtocol
 internal import Meters
@@ -301,13 +302,14 @@ extension KafkaConnection {
         guard case .slice(let range) = records, !range.isEmpty else {
             throw Fault(.invalidBatch, "the record batch is missing")
         }
-        guard range.count <= partition.batchSizeMax else {
+        let bytes = UnsafeRawBufferPointer(rebasing: frame[range])
+        // The partition refuses a batch that is too large, unless it has stored it before.
+        guard range.count <= partition.batchSizeMax || BatchBuffer.mayBeRetry(bytes) else {
             throw Fault(
                 .batchTooLarge,
                 "the batch has \(range.count) bytes, the limit of \(partition.topic) is "
                     + "\(partition.batchSizeMax)")
         }
-        let bytes = UnsafeRawBufferPointer(rebasing: frame[range])
         guard bytes.count >= BatchHeader.size else {
             throw Fault(.invalidBatch, "a batch must have at least 61 bytes, not \(bytes.count)")
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CommitLog
 internal import Faults
 internal import LogAPI
 internal import Records
@@ -12,7 +13,8 @@ enum BatchRequest {
     ) throws(Fault) -> BatchBuffer {
         do {
             return try BatchBuffer.carried(
-                by: request.records, or: request.encodedBatch, sizeMax: sizeMax,
+                by: request.records, or: request.encodedBatch,
+                sizeMax: limit(for: request.encodedBatch, sizeMax),
                 defaultTimestamp: now)
         } catch {
             throw fault(error)
@@ -25,11 +27,19 @@ enum BatchRequest {
     ) throws(Fault) -> BatchBuffer {
         do {
             return try BatchBuffer.carried(
-                by: request.records, or: request.encodedBatch, sizeMax: sizeMax,
+                by: request.records, or: request.encodedBatch,
+                sizeMax: limit(for: request.encodedBatch, sizeMax),
                 defaultTimestamp: now)
         } catch {
             throw fault(error)
         }
+    }
+
+    /// The limit for the copy of a batch; the partition itself refuses one that it may have stored before.
+    private static func limit(for encoded: some Collection<UInt8>, _ sizeMax: Int) -> Int {
+        guard encoded.count > sizeMax else { return sizeMax }
+        let header = Array(encoded.prefix(BatchHeader.size))
+        return header.withUnsafeBytes { BatchBuffer.mayBeRetry($0) } ? encoded.count : sizeMax
     }
 
     private static func fault(_ error: PayloadError) -> Fault {

@@ -50,3 +50,10 @@ extension MirroredTopic.Phase {
         self == .copying ? .readOnly : self == .promoted ? nil : .promoting
     }
 }
+
+extension Fault {
+    /// Whether a batch is rejected for good by limits that may have admitted it earlier.
+    var dependsOnSettings: Bool {
+        code == .batchTooLarge || code == .unsupportedCompression || !refusedRecords.isEmpty
+    }
+}

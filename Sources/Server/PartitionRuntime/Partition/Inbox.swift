@@ -25,6 +25,15 @@ struct Inbox {
         /// The traced requests that the batch came with.
         var traces: [TraceContext] = []
         var part: TransactionPart?
+        /// Set if the buffer is only the header of a batch that the topic does not accept.
+        var rejection: Rejection?
+    }
+
+    /// The answer to a batch unless the log has it already; a class, so that entries stay small.
+    final class Rejection: Sendable {
+        let fault: Fault
+
+        init(_ fault: Fault) { self.fault = fault }
     }
 
     private var entries: [Entry] = []
@@ -53,14 +62,14 @@ struct Inbox {
     /// Queues a validated batch.
     mutating func add(
         _ buffer: BatchBuffer, recordCount: Int, inTerm term: Term?, trace: TraceContext?,
-        as part: TransactionPart? = nil, reply: AppendReply
+        as part: TransactionPart? = nil, rejection: Rejection? = nil, reply: AppendReply
     ) {
         sealBuilder()
         byteCount += buffer.count
         entries.append(
             Entry(
                 buffer: buffer, reply: reply, recordCount: recordCount, term: term,
-                arrived: .now, traces: Self.traces(trace), part: part))
+                arrived: .now, traces: Self.traces(trace), part: part, rejection: rejection))
     }
 
     private static func traces(_ trace: TraceContext?) -> [TraceContext] {

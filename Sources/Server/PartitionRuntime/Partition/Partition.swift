@@ -285,22 +285,36 @@ public final class Partition: Sendable {
         usesReserve: Bool = false, reply: AppendReply
     ) -> Bool {
         do throws(Fault) {
-            let accepted = try accept(batch, as: part)
+            let (accepted, rejection) = try prepare(batch, as: part)
             let recordCount = Int(BatchHeader(reading: accepted.bytes).recordCount)
             return try inbox.withLock { inbox throws(Fault) -> Bool in
                 // Use the size before compression: callers waited for that much room.
+                let size = rejection == nil ? batch.count : accepted.count
                 let refusal =
-                    usesReserve
-                    ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: batch.count)
+                    usesReserve ? inbox.refusal ?? disk.loss : self.refusal(inbox, size: size)
                 if let refusal { throw refusal }
                 inbox.add(
                     accepted, recordCount: recordCount, inTerm: term, trace: trace, as: part,
-                    reply: reply)
+                    rejection: rejection, reply: reply)
                 return inbox.beginAnnouncement()
             }
         } catch {
             reply.complete(.failure(error))
             return false
+        }
+    }
+
+    /// The batch as it is to be stored; or only its header, if the topic rejects a batch that may be a retry.
+    private func prepare(_ batch: BatchBuffer, as part: TransactionPart?) throws(Fault) -> (
+        BatchBuffer, Inbox.Rejection?
+    ) {
+        do {
+            return (try accept(batch, as: part), nil)
+        } catch {
+            guard error.dependsOnSettings,
+                let header = batch.headerOfRetry(isTransactional: part != nil)
+            else { throw error }
+            return (header, Inbox.Rejection(error))
         }
     }
 

@@ -141,7 +141,8 @@ final class PartitionReplica: ShardReplica {
             log.settings.stampsAppendTime
             ? node.now.wall
             : entries.reduce(.none) {
-                max($0, BatchHeader(reading: $1.buffer.bytes).maxTimestamp)
+                $1.rejection == nil
+                    ? max($0, BatchHeader(reading: $1.buffer.bytes).maxTimestamp) : $0
             }
         var failure: LogError?
         var parkedBytes = 0
@@ -191,7 +192,7 @@ final class PartitionReplica: ShardReplica {
 
     /// Whether the log would take a batch although one before it was refused.
     private func mayOvertake(_ entry: Inbox.Entry) -> Bool {
-        mayFollowRefusal(entry) && replica.raft.role == .leader
+        entry.rejection == nil && mayFollowRefusal(entry) && replica.raft.role == .leader
             && !log.knowsSequence(for: BatchHeader(reading: entry.buffer.bytes))
     }
 
@@ -259,27 +260,33 @@ final class PartitionReplica: ShardReplica {
                     parkedBytes += entry.buffer.count
                     continue
                 }
-                let fault =
-                    log.isMirroring
-                    ? Fault(.promoting, topic: partition.topic) : Fault(error, of: partition.name)
-                guard fault.code == .outOfOrderSequence else {
-                    entry.reply.complete(.failure(fault))
-                    continue
-                }
-                guard !(mayFollowRefusal(entry) && isEarly(entry)) else {
-                    entry.reply.refuseAsEarly()
-                    continue
-                }
-                // The gap may be a batch that a newer leader has stored.
-                partition.confirmLeadership { [reply = entry.reply] result in
-                    if case .failure(let doubt) = result {
-                        return reply.complete(.failure(doubt))
-                    }
-                    reply.complete(.failure(fault))
-                }
+                refuse(entry, after: error)
             }
         }
         return parkedBytes
+    }
+
+    /// Fails a batch that the log has refused.
+    private func refuse(_ entry: Inbox.Entry, after error: ProducerError) {
+        if let rejection = entry.rejection { return refuseIfLeading(entry.reply, rejection.fault) }
+        let fault =
+            log.isMirroring
+            ? Fault(.promoting, topic: partition.topic) : Fault(error, of: partition.name)
+        guard fault.code == .outOfOrderSequence else {
+            return entry.reply.complete(.failure(fault))
+        }
+        guard !(mayFollowRefusal(entry) && isEarly(entry)) else {
+            return entry.reply.refuseAsEarly()
+        }
+        refuseIfLeading(entry.reply, fault)
+    }
+
+    /// Fails a batch for good once no newer leader can have stored it, or the batches before it.
+    private func refuseIfLeading(_ reply: AppendReply, _ fault: Fault) {
+        partition.confirmLeadership { result in
+            if case .failure(let doubt) = result { return reply.complete(.failure(doubt)) }
+            reply.complete(.failure(fault))
+        }
     }
 
     /// Completes the first appends that have no outcome yet.

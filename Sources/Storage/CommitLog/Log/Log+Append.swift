@@ -44,7 +44,8 @@ extension Log {
 
     /// Appends batches like ``append(_:now:)``, some of which are parts of transactions.
     ///
-    /// A marker whose transaction is not open becomes a no-op, and counts as a duplicate.
+    /// A marker whose transaction is not open becomes a no-op, and counts as a duplicate. A header without
+    /// its records is a duplicate or is refused.
     ///
     /// - Parameter roles: The role of each batch; empty if none has one.
     package func append(_ batches: [BatchBuffer], as roles: [TransactionRole?], now: Timestamp)

@@ -74,6 +74,7 @@ extension Log {
         guard !reusesSequence(header) else { return .refused(.notAdmitted) }
         let verdict = producers.judge(header)
         if case .duplicate(let offset) = verdict { return .duplicate(offset) }
+        guard !batch.isHeaderOnly else { return .refused(.notAdmitted) }
         var admission = Admission.append
         if case .member(let id, let grant) = role {
             admission = self.admission(of: header, to: id, by: grant, beside: open)

@@ -71,6 +71,23 @@ struct ReplicaAdmissionsTests {
         }
     }
 
+    @Test("lets the header of a retry wait for its first attempt, and begins no transaction for it")
+    mutating func headerOnly() throws {
+        func header(_ sequence: Int32) throws -> Queued {
+            var batch = records(sequence)
+            batch.buffer = try #require(batch.buffer.headerOfRetry(isTransactional: true))
+            return batch
+        }
+        let (retry, next) = (try header(0), try header(1))
+        let isParked = admissions.park(retry, after: .notAdmitted, at: leader)
+        #expect(!isParked)
+        try grant(step(records(0), retry))
+        let batches = admissions.takeGranted(at: leader) + [next]
+        let result = try admissions.append(batches, bytes: 100, to: leader, of: cluster[1].node)
+        #expect(result.outcomes == [.appended(.zero), .duplicate(.zero), .refused(.notAdmitted)])
+        #expect(leader.log.nextOffset == Offset(1))
+    }
+
     @Test("does not use a grant that the marker has overtaken")
     mutating func overtaken() throws {
         let questions = try step(records(0))
