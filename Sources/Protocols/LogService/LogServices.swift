@@ -44,11 +44,9 @@ public struct LogServices: Sendable {
     ///   - gossip: The gossip of this server.
     ///   - security: TLS of the calls that are passed on to other servers; `nil` for none.
     ///   - login: Checks the passwords of calls; `nil` to ignore them.
-    ///   - clock: The time for records without a timestamp, and for offsets a duration ago.
     public static func make(
         broker: Broker, settings: LogServiceSettings, servers: ServerRegistry,
-        gossip: any ServerGossip, security: RelaySecurity? = nil, login: PasswordLogin? = nil,
-        clock: BrokerClock = .system
+        gossip: any ServerGossip, security: RelaySecurity? = nil, login: PasswordLogin? = nil
     ) -> LogServices {
         let connections = ServerConnections(security, budget: broker.memory.forwarded)
         let drain = ServiceDrain { connections.close() }
@@ -56,7 +54,7 @@ public struct LogServices: Sendable {
         let guarded = GuardedBroker(broker)
         let serviceContext = ServiceContext(
             broker: guarded, settings: settings, drain: drain,
-            relay: Relay(broker: guarded, drain: drain, connections: connections), clock: clock,
+            relay: Relay(broker: guarded, drain: drain, connections: connections),
             callers: callers, members: Members(registry: servers, gossip: gossip))
         let served: [ServiceDescriptor] = [
             .log_v1_Log, .cordwood_v1_LogService, .cordwood_v1_ProducerService,
@@ -119,7 +117,6 @@ struct ServiceContext: Sendable {
     let settings: LogServiceSettings
     let drain: ServiceDrain
     let relay: Relay
-    let clock: BrokerClock
     fileprivate let callers: CallerTable
     fileprivate let members: Members
 

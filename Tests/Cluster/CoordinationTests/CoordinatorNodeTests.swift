@@ -132,9 +132,9 @@ struct CoordinatorNodeTests {
         for isAlone in [false, true] {
             let deadline = try #require(owner.node.nextDeadline)
             let now = NodeTime(wall: Timestamp(milliseconds: 9_000_000), milliseconds: deadline)
-            var clocks = PeerClocks()
+            var clocks = PeerClocks(since: 0)
             if !isAlone { clocks.note(Timestamp(milliseconds: 1000), of: 2, at: now) }
-            owner.time = GroupTime(now, clocks: clocks)
+            owner.time = GroupTime(clocks.time(at: now))
             owner.send(.tick)
             try owner.settle()
             #expect(owner.node.core.topicIDs.isEmpty == isAlone)
@@ -144,17 +144,22 @@ struct CoordinatorNodeTests {
     @Test("stamps facts with the time of the other servers if its clock is behind")
     func slowClock() {
         let now = NodeTime(wall: Timestamp(milliseconds: 1000), milliseconds: 5)
-        var clocks = PeerClocks()
-        for node: UInt64 in [2, 3] {
+        var clocks = PeerClocks(since: 0)
+        for node: UInt32 in [2, 3] {
             clocks.note(Timestamp(milliseconds: 9_000_000), of: node, at: now)
         }
-        #expect(GroupTime(now, clocks: clocks).wallTime == Timestamp(milliseconds: 9_000_000))
+        let time = GroupTime(clocks.time(at: now))
+        #expect(time.wallTime == Timestamp(milliseconds: 9_000_000))
     }
 
     @Test("no offset expires before the clocks of the other servers are known")
     func unknownClocks() {
         let now = NodeTime(wall: Timestamp(milliseconds: 9_000_000), milliseconds: 0)
-        #expect(!GroupTime(now, clocks: nil).countsAge)
-        #expect(GroupTime(now, clocks: PeerClocks()).countsAge)
+        var clocks = PeerClocks(since: 0)
+        for hasOthers in [true, false] {
+            clocks.hasOthers = hasOthers
+            let time = GroupTime(clocks.time(at: now))
+            #expect(time.countsAge == !hasOthers)
+        }
     }
 }

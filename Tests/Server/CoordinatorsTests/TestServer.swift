@@ -136,7 +136,6 @@ extension TopicSource {
             backlog: { (_, _) throws(Fault) in throw elsewhere }, describe: { _ in [] },
             hasLeader: { _ in true },
             catchUp: catchUp,
-            clocks: { _ in PeerClocks() },
             groupsLedBy: { $0 == 2 ? [GroupID(topic: logs.topicID, partition: 0)] : [] },
             remotePositions: remotePositions)
     }

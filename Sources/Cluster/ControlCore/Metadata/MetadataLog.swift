@@ -18,6 +18,8 @@ final class MetadataLog {
     private var appendCount = 0
     /// The reason why the last turn could not apply all committed records.
     private var readFailure: Fault?
+    /// The timestamp of the last applied record.
+    private(set) var lastTime: Timestamp?
 
     /// The limit of a snapshot in bytes, which leaves some room in its batch.
     private static let snapshotSizeMax = 60 << 20
@@ -70,6 +72,7 @@ final class MetadataLog {
                 let applied = try replay.apply(
                     key: record.key ?? [], value: record.value ?? [], at: record.offset.rawValue)
                 if let applied, !applied.outcome.isRefused { events.append(applied.event) }
+                lastTime = record.timestamp
             }
             replay.skip(to: end.rawValue)
         } catch {

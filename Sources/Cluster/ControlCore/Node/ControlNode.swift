@@ -145,6 +145,9 @@ package final class ControlNode {
     /// The offset of the next record of the metadata log to apply.
     package var nextOffset: Offset { metadata.next }
 
+    /// The timestamp of the last applied record of the metadata log.
+    package var lastEventTime: Timestamp? { metadata.lastTime }
+
     /// Whether the metadata log here begins between two snapshots, and the next one has not come yet.
     package var lacksEvents: Bool { metadata.lacksEvents }
 
@@ -188,7 +191,7 @@ package final class ControlNode {
         case .unsound(let replicas): rebuilds.submit(replicas)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
-        case .leader, .elected, .inSync, .controllers, .clocks, .diskIsFull, .capacity:
+        case .leader, .elected, .inSync, .controllers, .diskIsFull, .capacity:
             break
         }
     }
@@ -259,6 +262,7 @@ package final class ControlNode {
             // Each pass ends a wait or begins a proposal, and only inputs lead to further ones.
             while context.resumeWaits() || proposals.beginNext() {}
             announcer.updatePolicy()
+            announcer.announceStep()
         }
         return takeOutputs()
     }

@@ -49,7 +49,7 @@ final class RetentionGate {
             defer { confirm() }
             switch result {
             case .success:
-                guard context.view.knownClocks(at: context.now.milliseconds) != nil else { return }
+                guard context.now.verdict.isCompared else { return }
                 if !expired.isEmpty { context.command(.applyRetention(expired)) }
                 for pass in planned { context.command(.clean(pass)) }
                 if failureCount >= Self.patience { context.log(.notice, "retention has resumed") }

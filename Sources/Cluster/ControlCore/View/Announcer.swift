@@ -14,9 +14,11 @@ final class Announcer {
     private var policy: LeaderPolicy?
     /// When the other servers are told the time again.
     private var nextClock = Int64.min
+    /// The ``Replication/NodeTime/machineOrigin`` of each server's clock, this one's included.
+    private var origins: [UInt32: Timestamp] = [:]
 
     /// Milliseconds between two notes of the time, without which a server with a wrong clock would
-    /// remove records by age.
+    /// date and remove records by it.
     private static let clockInterval: Int64 = 10_000
 
     init(_ context: ControlContext) { self.context = context }
@@ -26,6 +28,10 @@ final class Announcer {
         switch change {
         case .connected(let server): greet(server)
         case .report(let report): announce(report)
+        case .note(.clock(let wall), let server):
+            // A server whose clock was set needs new readings to judge it.
+            let origin = wall.advanced(by: -context.now.milliseconds)
+            if noteClock(of: server, origin: origin) { tellTime(to: [server]) }
         default: break
         }
     }
@@ -67,7 +73,23 @@ final class Announcer {
         if let capacity = context.view.capacities[context.own] {
             tell(.capacity(capacity), to: servers)
         }
-        tell(.clock(context.now.wall), to: servers)
+        tellTime(to: servers)
+    }
+
+    /// Tells the time at once if the machine's clock was set since the last turn.
+    func announceStep() {
+        guard noteClock(of: context.own, origin: context.now.machineOrigin) else { return }
+        tellTime(to: context.view.connections)
+    }
+
+    /// Notes a server's clock; returns whether it was set since the last call.
+    private func noteClock(of server: UInt32, origin: Timestamp) -> Bool {
+        origins.updateValue(origin, forKey: server).map { PeerClocks.differ($0, origin) } ?? false
+    }
+
+    /// Tells the machine's own time: with the cluster's, a wrong majority would keep itself in force.
+    private func tellTime(to servers: [UInt32]) {
+        tell(.clock(context.now.machineWall), to: servers)
     }
 
     /// Sends a note; by default to every server that is connected, even if the state lacks it yet.

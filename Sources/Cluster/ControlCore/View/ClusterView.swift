@@ -39,7 +39,6 @@ extension ViewChange {
         switch self {
         case .connected(let server): .peerFound(server)
         case .disconnected(let server): .peerLost(server)
-        case .note(.clock(let wall), let server): .peerClock(wall, of: server)
         default: nil
         }
     }
@@ -65,8 +64,6 @@ package struct ClusterView: Sendable {
     package private(set) var controllers: [UInt32] = []
     /// The room for replicas that each server has told of, this one included.
     package private(set) var capacities: [UInt32: ServerCapacity] = [:]
-    /// The wall clocks of the other servers.
-    package private(set) var clocks = PeerClocks()
     package private(set) var refusals = RefusedServers()
     package private(set) var hasJoined = false
     /// The servers that were given up for good; no other server ever gets their numbers.
@@ -94,14 +91,6 @@ package struct ClusterView: Sendable {
     package init(own: UInt32, at now: Int64) {
         self.own = own
         start = now
-    }
-
-    /// The clocks of the other servers; `nil` while a server that has just started waits for the first.
-    ///
-    /// The only voter of a group leads before it is connected, and a machine may boot with a wrong
-    /// clock. Nothing is deleted by age until this returns a value.
-    package func knownClocks(at now: Int64) -> PeerClocks? {
-        clocks.isEmpty && state.servers.count > 1 && now - start < PeerClocks.ageMax ? nil : clocks
     }
 
     // MARK: Changes
@@ -157,7 +146,6 @@ package struct ClusterView: Sendable {
         case .inSync(let group, let term, let servers):
             set(Leader(server: own, term: term), servers, of: group, at: now)
         case .controllers(let voters): controllers = voters
-        case .clocks(let clocks): self.clocks = clocks
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
         case .elected, .controlling, .settled, .unconfirmed, .expired, .planned, .transferEnded,

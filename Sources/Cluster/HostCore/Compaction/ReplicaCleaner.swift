@@ -197,7 +197,7 @@ package final class ReplicaCleaner {
 
     /// Whether no wrong clock could let records be cleaned before their minimum lag.
     private func trustsAges(of replica: Replica) -> Bool {
-        replica.log.settings.compaction?.lagMin == 0 || node.clocks.error(at: node.now) == nil
+        replica.log.settings.compaction?.lagMin == 0 || node.now.countsAge
     }
 
     private func endPass() {

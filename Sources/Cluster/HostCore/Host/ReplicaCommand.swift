@@ -37,7 +37,6 @@ package enum HostCommand: Sendable {
     case refuse(Set<UInt32>)
     case peerFound(UInt32)
     case peerLost(UInt32)
-    case peerClock(Timestamp, of: UInt32)
     /// Delete records of a ``ReplicaReport/expired(_:)``: the settings are known to be current.
     case applyRetention([ExpiredRecords])
     /// Run the pass of a ``ReplicaReport/planned(_:)``, for the same reason.
@@ -56,7 +55,7 @@ package enum HostCommand: Sendable {
     /// Whether the command may pass earlier ones that wait for the disk.
     package var isUrgent: Bool {
         switch self {
-        case .peerFound, .peerLost, .peerClock, .stop, .stopStalled, .rebuild, .check,
+        case .peerFound, .peerLost, .stop, .stopStalled, .rebuild, .check,
             .permitArchiving:
             true
         case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,

@@ -139,9 +139,6 @@ package final class ReplicaHost {
         case .refuse(let servers): lost = servers
         case .peerFound(let server): node.peerIsFound(UInt64(server))
         case .peerLost(let server): node.peerIsGone(UInt64(server))
-        case .peerClock(let wall, let server):
-            node.clocks.note(wall, of: UInt64(server), at: node.now)
-            reports.append(.clocks(node.clocks))
         case .applyRetention(let expired): node.applyRetention(to: expired)
         case .clean(let pass): cleaner.confirm(pass)
         case .setCopyRate(let rate): node.setCopyRate(rate)

@@ -29,8 +29,6 @@ package enum ReplicaReport: Sendable {
     case planned(PlannedPass)
     /// A group of a ``HostRequest/handOver`` has another leader, or keeps this one.
     case transferEnded(GroupID)
-    /// The clocks of the other servers, after one has told its time.
-    case clocks(PeerClocks)
     /// Replicas have to be copied anew; repeated until they are.
     case unsound([UnsoundReplica])
 

@@ -44,7 +44,7 @@ package struct ShardRouter: Sendable {
         case .stop(let permits): split(permits, by: \.group).map { ($0, .stop($1)) }
         case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
-        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .peerClock, .setCopyRate,
+        case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .setCopyRate,
             .permitArchiving:
             (0..<count).map { ($0, command) }
         }

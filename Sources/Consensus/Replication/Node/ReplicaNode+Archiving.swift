@@ -27,7 +27,7 @@ extension ReplicaNode {
 
     /// Evicts the archived segments of a replica that exceed its local retention.
     package func evictExpired(of replica: Replica) {
-        guard clocks.error(at: now) == nil else { return }
+        guard now.countsAge else { return }
         let needed = replica.firstNeeded(beyond: replica.log.settings.archive.localSize)
         evicting(from: replica) { $0.evictExpired(limits(firstNeeded: needed), now: now.wall) }
     }

@@ -13,7 +13,7 @@ internal import Records
 extension ReplicaNode {
     /// Deletes records of an ``Output/expired(_:)``, as far as the present settings still expire them.
     public func applyRetention(to expired: [ExpiredRecords]) {
-        let countsAge = clocks.error(at: now) == nil
+        let countsAge = now.countsAge
         for records in expired {
             guard let replica = replicas[records.group], replica.id == records.replica else {
                 continue
@@ -25,7 +25,7 @@ extension ReplicaNode {
 
     /// Finds the expired records of all logs, and deletes them or asks for confirmation.
     func checkRetention() {
-        let countsAge = clocks.error(at: now) == nil
+        let countsAge = now.countsAge
         var expired: [ExpiredRecords] = []
         for replica in sortedReplicas {
             // This also retries a log start that the group has not been told yet.

@@ -111,8 +111,6 @@ public final class ReplicaNode {
     package let shard: Int
     /// The time of the present turn.
     public var now: NodeTime
-    /// The clocks of the other nodes.
-    public var clocks = PeerClocks()
 
     private(set) var replicas: [GroupID: Replica] = [:]
     /// The replicas sorted by group; `nil` after a change of them.
@@ -217,11 +215,6 @@ public final class ReplicaNode {
         replicas[replica.group] = replica
         sorted = nil
         replica.owner = owner
-        // Retention would later take such a time for the age of records that have no valid one.
-        replica.log.clockIsBehind = { [weak self] in
-            guard let self else { return false }
-            return clocks.error(at: now) ?? 0 < 0
-        }
         attachToWAL(replica)
         awake.append(replica)
         noteMembers(replica.raft.configuration, of: replica)

@@ -25,7 +25,7 @@ extension RequestHandlers {
                 do throws(Fault) {
                     let partition = try context.scope.partition(topic.name, Int(number), for: .read)
                     try checkReplica(of: partition)
-                    let now = broker.time
+                    let now = broker.clusterTime
                     row.activeProducers = try await partition.describeProducers().map {
                         Self.row($0, at: now)
                     }

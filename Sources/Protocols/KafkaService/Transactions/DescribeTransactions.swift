@@ -61,7 +61,7 @@ extension RequestHandlers {
             TransactionState.Phase.allCases.map(\.rawValue)
         )
         .subtracting(Self.otherStates).sorted()
-        let (now, duration) = (broker.time, request.durationFilter)
+        let (now, duration) = (broker.clusterTime, request.durationFilter)
         do throws(TransactionError) {
             let found = try await context.scope.localTransactions { state in
                 (states.isEmpty || states.contains(state.phase.rawValue))

@@ -33,6 +33,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
             if let leader = try leader(of: partition, for: request.metadata) {
                 return try await serviceContext.relay.pass(request, context, in: scope, to: leader)
             }
+            await serviceContext.broker.awaitClocks()
             try await usage.pause(scope.caller, .producedBytes)
             usage.add(record.value?.count ?? 0, .producedBytes, of: scope.caller)
             let offset = try await partition.append(record, trace: scope.trace).offset
@@ -104,6 +105,7 @@ struct BookLogService: Log_V1_Log.ServiceProtocol {
         if let leader = try leader(of: partition, for: request.metadata) {
             return pass(request, context, in: scope, to: leader, lifetime)
         }
+        await serviceContext.broker.awaitClocks()
         let pipeline = Pipeline<PendingBookRecord>(
             countMax: serviceContext.settings.windowCountMax,
             bytesMax: serviceContext.settings.windowBytesMax)

@@ -178,7 +178,7 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
     func reset(
         _ request: Cordwood_V1_ResetOffsetsRequest, in scope: RequestScope
     ) async throws -> Cordwood_V1_ResetOffsetsResponse {
-        let target = try OffsetTarget(request.to, now: serviceContext.clock.wall())
+        let target = try OffsetTarget(request.to, now: serviceContext.broker.clusterTime)
         let steps = try await ResetPlan(request, target, serviceContext, in: scope).steps
         let groups = try scope.groups(for: .read, on: request.group)
         // Validate all steps first, so that a refused request changes nothing.

@@ -29,9 +29,10 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
             if let leader = try broker.leader(of: partition, for: request.metadata) {
                 return try await serviceContext.relay.pass(request, context, in: scope, to: leader)
             }
+            await broker.awaitClocks()
             let batch = try BatchRequest.batch(
                 of: request.message, sizeMax: partition.batchSizeMax,
-                now: serviceContext.clock.wall()
+                now: broker.clusterTime
             )
             try await broker.usage.pause(scope.caller, .producedBytes)
             broker.usage.add(batch.count, .producedBytes, of: scope.caller)
@@ -50,6 +51,7 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
         let lifetime = serviceContext.lifetime(ofProducer: request.metadata, context)
         let pipeline = Pipeline<PendingProduce>(
             countMax: settings.windowCountMax, bytesMax: settings.windowBytesMax)
+        await broker.awaitClocks()
         let target = StreamTarget(serviceContext, context, request.metadata)
         return StreamingServerResponse { writer in
             try await withStatus {
@@ -174,7 +176,7 @@ struct LogServiceProvider: Cordwood_V1_LogService.ServiceProtocol {
             do {
                 partition = try target.partition(for: request)
                 let batch = try BatchRequest.batch(
-                    of: request, sizeMax: partition.batchSizeMax, now: serviceContext.clock.wall())
+                    of: request, sizeMax: partition.batchSizeMax, now: broker.clusterTime)
                 pending = PendingBatch(bytes: batch.count)
                 partition.append(batch, inTerm: nil, trace: target.trace, in: target.appends) {
                     [broker] result in

@@ -85,7 +85,8 @@ struct TransactionServiceProvider: Cordwood_V1_TransactionService.ServiceProtoco
         message.timeoutMs = state.timeout
         guard let current = state.current else { return message }
         message.startTimeMs = current.startTime.rawValue
-        message.ageMs = max(0, serviceContext.clock.wall().rawValue - current.startTime.rawValue)
+        message.ageMs = max(
+            0, serviceContext.broker.clusterTime.rawValue - current.startTime.rawValue)
         message.topics = scope.partitions(among: current.participants).map { topic, partitions in
             Cordwood_V1_TopicPartitions.with { ($0.topic, $0.partitions) = (topic, partitions) }
         }

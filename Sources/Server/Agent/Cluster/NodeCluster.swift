@@ -105,7 +105,8 @@ final class NodeCluster: Sendable {
     ///
     /// The broker's replicas work once all other servers have accepted this one, or after half a
     /// second. Otherwise an old copy could lead with a server that does not know its later starts,
-    /// before it reaches one that does.
+    /// before it reaches one that does. Returns once the clocks are compared, so that no record of
+    /// Kafka's clients is dated before.
     ///
     /// - Parameter address: Returns the address that the others reach a bound port at, if any.
     /// - Returns: The bound port.
@@ -132,6 +133,7 @@ final class NodeCluster: Sendable {
             Task { [links] in
                 for await update in updates { links.setMembers(update.directory.members) }
             })
+        await broker.awaitClocks()
         return port
     }
 

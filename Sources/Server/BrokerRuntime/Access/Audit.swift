@@ -148,7 +148,7 @@ final class Audit: Sendable {
         let broker = scope.broker
         let line = JSON.object(
             [
-                JSON.Member("time", .number(broker.time.rawValue)),
+                JSON.Member("time", .number(broker.clusterTime.rawValue)),
                 JSON.Member("server", .string(broker.nodeID)),
             ] + fields.map { JSON.Member($0.0, .string($0.1)) })
         topic.add(Array(line.text.utf8))

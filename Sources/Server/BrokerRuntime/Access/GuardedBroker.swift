@@ -141,6 +141,12 @@ public struct GuardedBroker: Sendable {
     /// The server's time.
     package var time: Timestamp { broker.time }
 
+    /// See ``Broker/clusterTime``.
+    package var clusterTime: Timestamp { broker.clusterTime }
+
+    /// See ``Broker/awaitClocks()``; for calls that date records.
+    package func awaitClocks() async { await broker.awaitClocks() }
+
     /// The number of this server in its cluster.
     public var serverNumber: UInt32 { broker.serverNumber }
 

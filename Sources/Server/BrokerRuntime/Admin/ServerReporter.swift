@@ -94,13 +94,13 @@ final class ServerReporter: Sendable {
 
     /// A server's report; `nil` if there is none in time.
     private func answer(of server: UInt32) async -> ClusterSurvey.Answer? {
-        let asked = disk.clock.now.rawValue
+        let asked = disk.clock.machine.now.rawValue
         // The survey names servers without an answer.
         guard let report = try? await queries.peers.call(server, ReportCall()).report else {
             return nil
         }
         // Its clock was read in the middle, as far as is known.
-        let middle = asked + (disk.clock.now.rawValue - asked) / 2
+        let middle = asked + (disk.clock.machine.now.rawValue - asked) / 2
         return ClusterSurvey.Answer(report, clockLead: report.time - middle)
     }
 
@@ -136,7 +136,7 @@ final class ServerReporter: Sendable {
         let (gossip, now) = (gossip?.status, view.now())
         let (refusals, members) = view.read { ($0.refusals, $0.state.servers.map(\.store)) }
         var report = ServerReport(
-            time: disk.clock.now.rawValue, disk: ServerReport.Disk(disk.state),
+            time: disk.clock.machine.now.rawValue, disk: ServerReport.Disk(disk.state),
             freeBytes: space?.free ?? 0, totalBytes: space?.total ?? 0,
             lacksSeeds: gossip?.lacksSeeds ?? false,
             gossipTrouble: gossip?.state == .failed ? gossip?.detail ?? "" : "",

@@ -72,6 +72,7 @@ public final class Broker: Sendable {
     let audit: Audit
     let relayTickets = RelayTickets()
     let stopRequest = Mutex(false)
+    let hasAwaitedClocks = Atomic(false)
     private let controlThread: DedicatedThread
     /// Keeps other servers out of the directory; `nil` once the broker is closed.
     private let store: Mutex<ServerStore?>
@@ -143,6 +144,8 @@ public final class Broker: Sendable {
             memory: settings.memory, logger: logger)
         var hooks = hooks(store, peers.link, view, groups)
         hooks.judgeSchema = SchemaValidator(control, view, hasPeers: layout.hasPeers).judge
+        // The next turn of the control plane tells the other servers.
+        hooks.onClockStep = { control.queue.push(.request { _ in }) }
         let replicas = try ReplicaManager(
             directory: store.directory, identity: identity,
             hasPeers: layout.hasPeers, settings: settings.storage, clock: clock, meters: meters,
@@ -199,7 +202,7 @@ public final class Broker: Sendable {
         store = Mutex(parts.store)
         mirrors = parts.mirrors
         usage = access.usage
-        clients = ClientTable(clock: disk.clock)
+        clients = ClientTable(clock: disk.clock.machine)
         requests = RequestWatch(disk.meters, disk.traces, logger: logger)
         queries = PartitionQueries(catalog: catalog, view: view, peers: peers, replicas: replicas)
         memory = ServerMemory(settings.memory)
@@ -247,7 +250,10 @@ public final class Broker: Sendable {
     public var diskState: DiskState { replicas.disk.state }
 
     /// The server's time.
-    public var time: Timestamp { replicas.disk.clock.now }
+    public var time: Timestamp { replicas.disk.clock.machine.now }
+
+    /// The time for records and their ages: that of most servers, if this one's clock differs from it.
+    package var clusterTime: Timestamp { replicas.disk.clock.now }
 
     /// Counts and times what the server does.
     public var meters: ServerMeters { replicas.disk.meters }

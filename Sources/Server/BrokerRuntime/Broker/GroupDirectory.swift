@@ -44,7 +44,6 @@ struct GroupDirectory: Sendable {
             catchUp: { () throws(Fault) in
                 try await control.request { $0.proposals.catchUp(then: $1) }
             },
-            clocks: { now in view.read { $0.knownClocks(at: now) } },
             groupsLedBy: { server in Set(view.read { $0.groups(ledBy: server) }) },
             remotePositions: { await positions(ofPart: $0) })
         source.version = { catalog.version }

@@ -43,7 +43,7 @@ final class ControlThread: @unchecked Sendable {
     private var isWatching = false
 
     private var queue: BlockingQueue<ControlPlane.Command> { parts.control.queue }
-    private var clock: BrokerClock { parts.replicas.disk.clock }
+    private var clock: ClusterClock { parts.replicas.disk.clock }
 
     /// Applies the metadata log, and opens the replicas that it assigns to this server.
     ///
@@ -53,6 +53,8 @@ final class ControlThread: @unchecked Sendable {
         node = try ControlNode(
             settings, directory: parts.store.directory, metadata: parts.metadata.snapshot(),
             now: parts.replicas.disk.clock.time, seed: .random(in: 0 ... .max))
+        if let time = node.lastEventTime { clock.noteStored(time) }
+        clock.setHasOthers(node.view.state.servers.count > 1)
         // A server without others is judged by nobody.
         if node.isAlone || !settings.layout.hasPeers { parts.replicas.release() }
         parts.access.follow(node.view.state)
@@ -112,6 +114,7 @@ final class ControlThread: @unchecked Sendable {
         case .view(let change):
             parts.view.apply(change)
             guard case .state(let state) = change else { return }
+            clock.setHasOthers(state.servers.count > 1)
             parts.access.follow(state)
             if !state.mirrors.isEmpty { parts.mirrors.wake() }
         case .topicsDeleted(let topics):

@@ -83,7 +83,7 @@ extension Broker {
         let connected = servers.isEmpty ? 1 : servers.count(where: \.isConnected)
         page.add(.servers, Double(connected), ["connected"])
         page.add(.servers, Double(max(0, servers.count - connected)), ["down"])
-        let clockError = view.read { $0.clocks }.error(at: replicas.disk.clock.time) ?? 0
+        let clockError = replicas.disk.clock.time.verdict.error ?? 0
         page.add(.clockError, Double(clockError) / 1000)
         let response: HostResponse
         do throws(Fault) {

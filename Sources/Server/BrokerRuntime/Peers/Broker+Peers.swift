@@ -7,6 +7,7 @@ internal import HostCore
 internal import Logging
 internal import PartitionRuntime
 public import Replication
+internal import Synchronization
 
 // The interface to the connections between servers.
 extension Broker {
@@ -21,6 +22,7 @@ extension Broker {
     /// Takes a one-way message of another server; unknown kinds are from newer releases.
     public func receive(kind: UInt16, payload: [UInt8], from server: UInt32) {
         guard let note = PeerNote(kind: kind, payload: payload) else { return }
+        if case .clock(let wall) = note { replicas.disk.clock.note(wall, of: server) }
         observe(.note(note, from: server))
     }
 
@@ -47,6 +49,25 @@ extension Broker {
 
     /// Notes that a server was refused because it runs on an old copy of its data directory.
     public func noteOldCopy(of server: UInt32) { view.observe([.oldCopy(server)]) }
+
+    /// After a start, returns once the other servers have confirmed this one's clock or outvoted it.
+    ///
+    /// Waits half a second for servers that may be down, and two seconds while any is connected. Returns
+    /// at once after the first wait has ended.
+    package func awaitClocks() async {
+        guard !hasAwaitedClocks.load(ordering: .relaxed) else { return }
+        let start = ContinuousClock.now
+        while case let verdict = replicas.disk.clock.time.verdict,
+            !verdict.isCompared || verdict.spread > 0
+        {
+            let limit: Duration =
+                view.read { $0.reachable.isEmpty } ? .milliseconds(500) : .seconds(2)
+            guard ContinuousClock.now - start < limit else { break }
+            // The sleep fails if the caller is cancelled; other callers still have to wait.
+            guard (try? await Task.sleep(for: .milliseconds(5))) != nil else { return }
+        }
+        hasAwaitedClocks.store(true, ordering: .relaxed)
+    }
 
     /// Lets the replicas work, if they were held back when the broker was opened.
     public func release() { replicas.release() }

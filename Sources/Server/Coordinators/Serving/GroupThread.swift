@@ -18,7 +18,7 @@ internal import TransactionCore
 /// Once the log is loaded it never waits for the disk: results come back through the queue.
 struct GroupThread {
     private let coordinator: PartitionCoordinator
-    private let clock: BrokerClock
+    private let clock: ClusterClock
     private let logger: Logger
     private var node: JointNode
     /// `nil` until the first fact of a standalone server has created it.
@@ -60,10 +60,7 @@ struct GroupThread {
         coordinator.closeQueue()
     }
 
-    private var now: GroupTime {
-        let time = clock.time
-        return GroupTime(time, clocks: coordinator.topics.clocks(time.milliseconds))
-    }
+    private var now: GroupTime { GroupTime(clock.time) }
 
     private mutating func publishLoad() {
         let wasRefusing = tables.refusesNewGroups

@@ -29,8 +29,6 @@ package struct TopicSource: Sendable {
     ///
     /// Offsets of topics that are missing afterwards are deleted.
     let catchUp: @Sendable () async throws(Fault) -> Void
-    /// The clocks of the other servers at a monotonic time; `nil` if they are not known yet.
-    let clocks: @Sendable (Int64) -> PeerClocks?
     /// The Raft groups that a server leads.
     let groupsLedBy: @Sendable (UInt32) -> Set<GroupID>
     /// Asks the other server that leads a partition of the groups topic for the committed offsets in
@@ -57,7 +55,6 @@ package struct TopicSource: Sendable {
         describe: @escaping @Sendable ([Partition]) async -> [PartitionDescription],
         hasLeader: @escaping @Sendable (Partition) -> Bool,
         catchUp: @escaping @Sendable () async throws(Fault) -> Void,
-        clocks: @escaping @Sendable (Int64) -> PeerClocks?,
         groupsLedBy: @escaping @Sendable (UInt32) -> Set<GroupID>,
         remotePositions: @escaping @Sendable (_ part: Int) async -> [GroupPosition]?
     ) {
@@ -69,7 +66,6 @@ package struct TopicSource: Sendable {
         self.describe = describe
         self.hasLeader = hasLeader
         self.catchUp = catchUp
-        self.clocks = clocks
         self.groupsLedBy = groupsLedBy
         self.remotePositions = remotePositions
     }

@@ -105,6 +105,14 @@ enum ArrivalFile {
         }
     }
 
+    /// The wall time of the last arrival; `nil` if the bytes have none or cannot be decoded.
+    static func latestTime(in bytes: [UInt8]) -> Timestamp? {
+        // With two equal clocks, no time is converted, and none lies in the future.
+        let end = NodeTime(wall: Timestamp(milliseconds: .max), milliseconds: .max)
+        let latest = decode(bytes, at: end)?.values.compactMap { $0.spans.last?.last }.max()
+        return latest.map { Timestamp(milliseconds: $0) }
+    }
+
     private static func spans(
         _ bytes: UnsafeRawBufferPointer, at position: inout Int, _ now: NodeTime
     ) -> [ArrivalTimes.Span]? {

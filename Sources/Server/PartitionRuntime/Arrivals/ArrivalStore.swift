@@ -27,8 +27,9 @@ final class ArrivalStore: Sendable {
         self.partitions = partitions
         var times: [GroupID: ArrivalTimes]?
         do throws(FileError) {
-            times = ArrivalFile.decode(
-                try ArrivalFile.read(in: disk.directory), at: disk.clock.time)
+            let bytes = try ArrivalFile.read(in: disk.directory)
+            times = ArrivalFile.decode(bytes, at: disk.clock.time)
+            if let latest = ArrivalFile.latestTime(in: bytes) { disk.clock.noteStored(latest) }
         } catch {
             disk.observe(.arrivalsNotRead(error))
         }

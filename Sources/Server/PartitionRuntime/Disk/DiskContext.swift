@@ -20,7 +20,7 @@ package final class DiskContext: Sendable {
     package let syncers: JobPool
     /// `nil` for a server without a bucket.
     package let remote: RemoteStorage?
-    package let clock: BrokerClock
+    package let clock: ClusterClock
     package let meters: ServerMeters
     package let traces: SpanRecorder
     let appendGate: DecompressionGate
@@ -52,10 +52,11 @@ package final class DiskContext: Sendable {
         meters: ServerMeters = ServerMeters(), traces: SpanRecorder = SpanRecorder(),
         remote: RemoteStorage.Access? = nil,
         isInPlace: @escaping @Sendable () -> Bool = { true },
+        onClockStep: @escaping @Sendable () -> Void = {},
         observe: @escaping @Sendable (StorageEvent) -> Void = { _ in }
     ) {
         self.directory = directory
-        self.clock = clock
+        self.clock = ClusterClock(clock, onStep: onClockStep)
         self.meters = meters
         self.traces = traces
         self.isInPlace = isInPlace

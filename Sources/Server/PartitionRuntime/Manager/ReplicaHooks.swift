@@ -8,7 +8,8 @@ package import Replication
 
 /// The calls from a server's replicas to the rest of the server.
 ///
-/// All but ``isInPlace`` must not block, and all but that and ``judgeSchema`` run on a log thread.
+/// All but ``isInPlace`` must not block, and all but that, ``judgeSchema`` and ``onClockStep`` run on a
+/// log thread.
 package struct ReplicaHooks: Sendable {
     /// Sends a message to another server; returns the bytes that wait for that server.
     package var send: @Sendable (NodeMessage) -> Int = { _ in 0 }
@@ -27,6 +28,8 @@ package struct ReplicaHooks: Sendable {
             SchemaRule.Verdict = { _, _, _, _ in .foreign }
     /// Whether the data directory is still in place; may block.
     package var isInPlace: @Sendable () -> Bool = { true }
+    /// Called when the machine's wall clock has been set.
+    package var onClockStep: @Sendable () -> Void = {}
 
     /// Hooks that do nothing.
     package init() {}

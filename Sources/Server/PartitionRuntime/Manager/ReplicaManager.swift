@@ -49,7 +49,8 @@ package final class ReplicaManager: Sendable {
         let journal = try directory.openJournal()
         disk = DiskContext(
             directory, settings: settings, clock: clock, meters: meters, traces: traces,
-            remote: remote, isInPlace: hooks.isInPlace, observe: observe)
+            remote: remote, isInPlace: hooks.isInPlace, onClockStep: hooks.onClockStep,
+            observe: observe)
         arrivals = ArrivalStore(disk, partitions: partitions)
         // Before anything can be appended, so that a full disk refuses the very first batch.
         disk.checkSpace()

@@ -3,6 +3,7 @@
 internal import ClusterCore
 internal import Faults
 internal import Records
+internal import Replication
 
 /// The settings of a topic by which a partition accepts batches.
 struct AppendLimits {
@@ -10,7 +11,7 @@ struct AppendLimits {
     /// The codec that all batches are compressed with; `nil` keeps the producer's.
     var codec: CompressionCodec?
     var policy = TopicSettings.CleanupPolicy.delete
-    /// How far a timestamp may be from the server's time, in milliseconds.
+    /// How far a timestamp may be from the cluster's time, in milliseconds.
     var timestampDistanceMax = (before: Int64.max, after: Int64.max)
     var schemas: (key: SchemaRule?, value: SchemaRule?)
     /// `nil` unless the topic belongs to a mirror.
@@ -19,12 +20,16 @@ struct AppendLimits {
     /// Whether batches that the server builds still need compression.
     var packsRecords: Bool { codec != nil && codec != CompressionCodec.none }
 
-    func rules(at now: @autoclosure () -> Timestamp) -> RecordRules {
-        var rules = RecordRules(
-            requiresKeys: policy.compacts,
-            timestamps: RecordRules.timestamps(
-                around: now(), before: timestampDistanceMax.before,
-                after: timestampDistanceMax.after))
+    /// The rules at a time; if either of two clocks may be right, a timestamp is valid by either.
+    func rules(at now: @autoclosure () -> NodeTime) -> RecordRules {
+        var rules = RecordRules(requiresKeys: policy.compacts)
+        let (before, after) = timestampDistanceMax
+        if before < .max || after < .max {
+            let now = now()
+            let (widened, overflow) = before.addingReportingOverflow(now.verdict.spread)
+            rules.timestamps = RecordRules.timestamps(
+                around: now.wall, before: overflow ? .max : widened, after: after)
+        }
         (rules.keySchema, rules.valueSchema) = schemas
         return rules
     }

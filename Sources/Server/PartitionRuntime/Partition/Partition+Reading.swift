@@ -200,7 +200,7 @@ extension Partition {
                 }
             } catch {
                 guard error == repairFault, withdrawal == nil else { throw error }
-                disk.clock.pause(UInt32(Self.repairPause / .microseconds(1)))
+                disk.clock.machine.pause(UInt32(Self.repairPause / .microseconds(1)))
             }
         }
     }

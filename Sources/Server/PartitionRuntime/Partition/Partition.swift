@@ -325,7 +325,7 @@ public final class Partition: Sendable {
         if case .marker = part { return batch }
         let limits = limits.withLock { $0 }
         if let phase = limits.mirrorPhase, let fault = try refusal(in: phase) { throw fault }
-        let rules = limits.rules(at: disk.clock.now)
+        let rules = limits.rules(at: disk.clock.time)
         // Batches that the server built are well-formed.
         if batch.isBuilt, batch.count <= limits.batchSizeMax, !limits.packsRecords,
             rules.isEmpty, part == nil
@@ -374,7 +374,7 @@ public final class Partition: Sendable {
     ///
     /// Never blocks.
     ///
-    /// A record without a timestamp gets the server's.
+    /// A record without a timestamp gets the cluster's time.
     ///
     /// - Throws: ``Faults/ErrorCode/overloaded`` when the queue is full; ``waitForRoom()`` then
     ///   waits. ``Faults/ErrorCode/batchTooLarge`` for a record over the limit.
@@ -392,7 +392,7 @@ public final class Partition: Sendable {
                 .batchTooLarge,
                 "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)")
         }
-        let violation = limits.rules(at: disk.clock.now).violation(in: record)
+        let violation = limits.rules(at: disk.clock.time).violation(in: record)
         if let violation { throw Fault([violation]) }
         if limits.packsRecords { return try appendAlone(record, trace) }
         let (pending, mustAnnounce) = try inbox.withLock {

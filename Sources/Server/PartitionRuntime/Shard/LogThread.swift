@@ -95,7 +95,7 @@ struct LogThread {
         while !loop.isFinished {
             let commands = shard.queue.takeAll(waiting: waitMilliseconds())
             if !commands.isEmpty, pace.shouldGather(at: disk.clock.monotonic()) {
-                disk.clock.pause(Pace.gatherMicroseconds)
+                disk.clock.machine.pause(Pace.gatherMicroseconds)
             }
             node.now = disk.clock.time
             for command in commands { carryOut(command) }

@@ -27,7 +27,7 @@ struct ServerChores {
     mutating func look(
         at node: ReplicaNode, isQuiet: Bool, jobs: inout BackgroundJobs
     ) -> [ReplicaReport] {
-        let error = node.clocks.error(at: node.now)
+        let error = node.now.verdict.error
         if (error != nil) != isClockWrong {
             isClockWrong = error != nil
             disk.observe(.clockIsWrong(milliseconds: error))

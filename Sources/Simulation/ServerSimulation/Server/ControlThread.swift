@@ -40,6 +40,9 @@ final class ControlThread {
             settings, directory: process.directory, metadata: metadata, now: process.time,
             seed: process.random.next())
         (self.node, self.metadata) = (node, metadata)
+        let now = process.machineTime
+        if let time = node.lastEventTime { process.clocks.noteStored(time, at: now) }
+        process.clocks.hasOthers = node.view.state.servers.count > 1
         outputs += node.endTurn()
         isBlocked = true
         process.after(0) { [self] in resume() }
@@ -50,6 +53,10 @@ final class ControlThread {
 
     func receive(_ input: ControlInput) {
         submit { $0.receive(input) }
+        if case .observed(.note(.clock(let wall), let server)) = input {
+            let now = process.machineTime
+            process.clocks.note(wall, of: server, at: now)
+        }
         guard case .observed(let change) = input, let command = change.hostCommand else { return }
         process.shards.perform(.host(command))
     }
@@ -142,7 +149,9 @@ final class ControlThread {
     private func perform(_ output: ControlOutput) {
         switch output {
         case .view(.relayed(let led)): if !led.isEmpty { process.timeline.mark(.leaderRelayed) }
-        case .view(.state(let state)) where !state.mirrors.isEmpty: process.mirrors?.submit { _ in }
+        case .view(.state(let state)):
+            process.clocks.hasOthers = state.servers.count > 1
+            if !state.mirrors.isEmpty { process.mirrors?.submit { _ in } }
         case .view: break
         case .membership(let membership): process.membership = membership
         case .topicsDeleted(let topics):

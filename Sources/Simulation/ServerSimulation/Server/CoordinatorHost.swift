@@ -47,11 +47,7 @@ final class CoordinatorHost {
     init(_ process: ServerProcess) { self.process = process }
 
     private var folder: GroupFolder { GroupFolder(in: process.directory) }
-    private var time: GroupTime {
-        let time = process.time
-        return GroupTime(
-            time, clocks: process.control.node?.view.knownClocks(at: time.milliseconds))
-    }
+    private var time: GroupTime { GroupTime(process.time) }
 
     /// The log with the offsets of a consumer group.
     static func log(of group: String, hasPeers: Bool) -> GroupID {

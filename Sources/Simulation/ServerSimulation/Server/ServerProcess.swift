@@ -34,6 +34,7 @@ final class ServerProcess {
     private(set) lazy var groups = GroupPort(self)
     private(set) lazy var shares = world.plan.hasShares ? SharePort(self) : nil
     private(set) lazy var mirrors = world.plan.hasMirror ? MirrorPort(self) : nil
+    var clocks: PeerClocks
     private var hasEnded = false
     private let shardCount: Int
     /// The difference between the monotonic clock and the timeline.
@@ -53,6 +54,7 @@ final class ServerProcess {
         identity = NodeIdentity(store: directory.storeID, membership: membership)
         random = world.random.fork()
         uptime = random.time(0...1_000_000)
+        clocks = PeerClocks(since: world.timeline.now + uptime)
         let counts = world.plan.shardCounts
         shardCount = counts.count == 1 ? counts[0] : random.pick(counts)
         if machine.shardCount ?? shardCount != shardCount {
@@ -78,7 +80,10 @@ final class ServerProcess {
     /// Whether the process can still affect others.
     var isAlive: Bool { !hasEnded && (machine.plannedCrash == nil || !machine.disk.isStopped) }
 
-    var time: NodeTime {
+    /// The cluster's time at this server.
+    var time: NodeTime { clocks.time(at: machineTime) }
+
+    var machineTime: NodeTime {
         NodeTime(
             wall: Timestamp(milliseconds: World.epoch + timeline.now + machine.skew),
             milliseconds: timeline.now + uptime)
@@ -104,7 +109,7 @@ final class ServerProcess {
     /// The server's report on itself, with the response of its replicas.
     func report(_ replicas: HostResponse) -> ServerReport {
         var report = ServerReport(
-            time: time.wall.rawValue, disk: machine.isDiskFull ? .full : .hasRoom,
+            time: machineTime.wall.rawValue, disk: machine.isDiskFull ? .full : .hasRoom,
             leaderships: replicas.leaderships, failures: replicas.failures)
         report.topicDefaults = machine.topicDefaults.entries
         return report

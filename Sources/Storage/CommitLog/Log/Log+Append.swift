@@ -252,10 +252,10 @@ extension Log {
     /// Whether the active segment has reached its maximum age.
     ///
     /// A creation time far in the future comes from a wrong clock, and a rebuilt header has none.
-    /// Both count as old once the clock is right, since such a segment would never reach the age.
+    /// Both count as old, since such a segment would never reach the age.
     func segmentIsOld(_ now: Timestamp) -> Bool {
         let created = active.header.created
-        guard created != .none else { return !clockIsBehind() }
+        guard created != .none else { return true }
         return now.milliseconds(since: created).magnitude >= settings.segmentAgeMax.magnitude
     }
 
@@ -280,7 +280,7 @@ extension Log {
             previous: StoreHeader.Previous(
                 baseOffset: active.baseOffset, size: active.size,
                 maxTimestamp: active.builder.maxTimestampOrNone),
-            created: clockIsBehind() ? .none : now)
+            created: now)
         let next: ActiveSegment
         do throws(FileError) {
             try active.removeSpareRoom()

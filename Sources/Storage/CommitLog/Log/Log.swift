@@ -66,8 +66,6 @@ public final class Log {
     public internal(set) var highWatermark: Offset
     /// The last committed entry; maintained only for a replica's log.
     public internal(set) var commitIndex = LogIndex.zero
-    /// Tells whether the wall clock is known to be behind; a new segment then gets no creation time.
-    package var clockIsBehind: () -> Bool = { false }
     /// The number of truncations and resets since the log was opened.
     public internal(set) var truncationCount: UInt64 = 0
     /// Ranges of damaged entries that other replicas have to supply.

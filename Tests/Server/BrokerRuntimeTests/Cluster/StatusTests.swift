@@ -26,7 +26,7 @@ struct StatusTests {
         for number: UInt32 in 1...3 {
             try await eventually("server \(number) has compared its clock") {
                 try await cluster.broker(number).replicas.inspect { host in
-                    (host.node.clocks.error(at: host.node.now) != nil) == (number == 2)
+                    (host.node.now.verdict.error != nil) == (number == 2)
                 }
             }
             try await eventually("server \(number) names the wrong clock") {

@@ -87,9 +87,7 @@ struct GroupClusterTests {
         let broker = try await cluster.coordinator(of: groups[0])
         let clock = broker.replicas.disk.clock
         try await eventually("the coordinator knows the clocks of the others") {
-            var time = clock.time
-            time.wall = time.wall.advanced(by: 3 * month)
-            return broker.view.read { $0.clocks }.error(at: time).map { $0 > month } ?? false
+            clock.time.verdict.isCompared
         }
         cluster.setClockLead(of: broker.serverNumber, 3 * month)
         let jump = clock.monotonic()

@@ -58,22 +58,6 @@ struct RecordTimeTests {
         #expect(log.logStartOffset == Offset(1))
     }
 
-    @Test("a segment that begins while the clock is known to be behind does not age such a record")
-    func clockBehind() throws {
-        let behind = Self.start - 60 * Self.minute
-        let log = try open(SimulatedFileSystem(), at: behind)
-        log.clockIsBehind = { true }
-        try append(Self.future, to: log, at: behind)
-        try keepHouse(log, at: behind + Self.minute)
-        for _ in 0..<2 { try append(Self.future, to: log, at: behind + Self.minute) }
-        #expect(log.segmentCount == 2)
-        log.clockIsBehind = { false }
-        try keepHouse(log, at: Self.start)
-        #expect(log.logStartOffset == .zero)
-        try keepHouse(log, at: Self.start + 11 * Self.minute)
-        #expect(log.logStartOffset == Offset(3))
-    }
-
     @Test(
         "a record from before 1970 is as old as it says", arguments: [Int64.min, -2, -86_400_000])
     func beforeTheEpoch(time: Int64) throws {
