@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Commands that work on a data directory say what they delete, and delete nothing else."""
+"""Commands say what they delete, and delete nothing else."""
 
 import json
 import signal
 import subprocess
 
-from clients import Client
+from clients import Client, topics
 from server import environment, eventually
 from test_debug_repair import debug, write_and_damage
 
@@ -68,3 +68,27 @@ def test_a_fresh_cluster_deletes_nothing_while_one_of_its_servers_runs(binary, m
         capture_output=True, stdin=subprocess.DEVNULL, timeout=SECONDS, env=environment(PORTS))
     assert result.returncode != 0 and "is in use by a running server" in result.stderr
     assert all((tmp_path / f"dev/server-{number}/store.id").exists() for number in (1, 2, 3))
+
+
+def names_of_topics(client):
+    return [topic.name for topic in client.topics.ListTopics(topics.ListTopicsRequest(), timeout=SECONDS).topics]
+
+
+def test_a_benchmark_deletes_only_its_own_topic(make_server):
+    server = make_server()
+    client = Client(server.channel())
+    client.produce(client.create("bench-1").name, [b"kept"])
+    before = names_of_topics(client)
+    server.command("bench", "produce", "--records", 10)
+    assert names_of_topics(client) == before
+    assert client.read("bench-1") == [(0, b"kept")]
+
+
+def test_a_trim_deletes_nothing_without_a_confirmation(shared, client, topic):
+    client.produce(topic, [b"a", b"b", b"c"])
+    trim = ["topic", "trim", topic, "--before", "2"]
+    asked = subprocess.run([shared.binary, *trim], env=shared.client_environment(), text=True,
+                           capture_output=True, stdin=subprocess.DEVNULL, timeout=SECONDS)
+    assert "confirmation required" in asked.stderr and len(client.read(topic)) == 3
+    [row] = json.loads(shared.command(*trim, "--yes", "-o", "json"))
+    assert row["deleted"] == 2 and client.read(topic, 2) == [(2, b"c")]

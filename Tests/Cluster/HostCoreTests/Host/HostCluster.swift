@@ -37,7 +37,7 @@ final class HostCluster {
     /// - Parameter voters: The first members; the other replicas wait to be added.
     init(
         voters: [UInt32] = [1, 2, 3], group: GroupID = group,
-        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0
+        settings: TopicSettings = TopicSettings(), leaderPause: Int64 = 0, cluster: UInt64 = 0
     ) throws {
         for server in UInt32(1)...3 {
             let disk = SimulatedFileSystem(modelsPowerCuts: false)
@@ -45,7 +45,7 @@ final class HostCluster {
             let store = StoreID(rawValue: UInt128(server))
             let directory = try DataDirectory("/data", on: disk, newID: store)
             var identity = NodeIdentity(store: store)
-            identity.server = server
+            (identity.server, identity.cluster) = (server, cluster)
             let host = ReplicaHost(
                 ReplicaNode(
                     ReplicaNode.Settings(identity, hasPeers: true),
@@ -84,8 +84,10 @@ final class HostCluster {
     }
 
     /// Lets time pass; messages and syncs take 10 ms.
-    func run(seconds: Int) {
-        for _ in 0..<(seconds * 100) {
+    func run(seconds: Int) { run(milliseconds: seconds * 1000) }
+
+    func run(milliseconds: Int) {
+        for _ in 0..<(milliseconds / 10) {
             now += 10
             let arriving = messages
             messages = []

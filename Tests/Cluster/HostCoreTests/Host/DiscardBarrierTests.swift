@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import HostCore
+import RaftCore
+import Records
+import Replication
+import Testing
+
+@Suite("The removal of a replica's folder")
+struct DiscardBarrierTests {
+    private let cluster: HostCluster
+    private let folder = ReplicaFolder(topic: HostCluster.group.topic, partition: 0)
+
+    init() throws { cluster = try HostCluster(group: .metadata, cluster: 7) }
+
+    @Test("waits until the journal says that the latest event is committed")
+    func waits() throws {
+        var builder = BatchBuilder()
+        builder.append(key: nil, value: [1], timestamp: .init(milliseconds: 1))
+        let (host, before) = (cluster[1], cluster.replica(1).raft.commit)
+        _ = try host.node.append([builder.finish()], bytes: 100, to: cluster.replica(1))
+        for _ in 0..<100 where cluster.replica(1).raft.commit == before {
+            cluster.run(milliseconds: 10)
+        }
+        let commit = cluster.replica(1).raft.commit
+        try #require(commit > before)
+        var permit = host.permitDiscard()
+        #expect(permit == nil)
+        for _ in 0..<100 where permit == nil {
+            cluster.run(milliseconds: 10)
+            permit = host.permitDiscard()
+        }
+        #expect(permit == .granted)
+        #expect(host.node.journal.record(of: .metadata)?.commit == commit)
+        #expect(host.filterRemovable([folder], by: .granted) == [folder])
+    }
+
+    @Test("is put off while the server has no metadata log")
+    func withheld() throws {
+        let host = cluster[1]
+        host.remove(.metadata)
+        let permit = try #require(host.permitDiscard())
+        #expect(host.filterRemovable([folder], by: permit).isEmpty)
+        #expect(host.takeKept() == [folder])
+    }
+}
