@@ -11,7 +11,8 @@ from test_debug_repair import debug, write_and_damage
 
 SECONDS = 60
 PORTS = {"gossip.bind": "127.0.0.1:0",
-         **{f"listen.{name}.address": "127.0.0.1:0" for name in ("grpc", "kafka", "admin", "schemas")}}
+         **{f"listen.{name}.address": "127.0.0.1:0"
+            for name in ("grpc", "kafka", "admin", "schemas")}}
 
 
 def files_of(directory):
@@ -23,7 +24,8 @@ def test_a_repair_names_the_offsets_before_it_discards_them(binary, make_server)
     write_and_damage(server, server)
     before = files_of(server.data)
     asked = debug(binary, "repair", server.data)
-    assert asked.returncode != 0 and "to discard: orders-0: 1 record at offsets 1 to 1" in asked.stderr
+    assert asked.returncode != 0
+    assert "to discard: orders-0: 1 record at offsets 1 to 1" in asked.stderr
     assert files_of(server.data) == before
     [row] = json.loads(debug(binary, "repair", server.data, "--yes", "-o", "json").stdout)
     assert row["ranges"] == [{"start": 1, "end": 2}]
@@ -53,12 +55,13 @@ def test_a_fresh_start_deletes_only_the_files_of_the_server(binary, make_server,
     own = [server.data / "meta.txt", server.data / "backup/orders.jsonl"]
     for path in own:
         path.write_text("mine")
-    assert f"deleted the topics and groups in {server.data}" in run_fresh(binary, server.data, tmp_path / "said")
+    said = run_fresh(binary, server.data, tmp_path / "said")
+    assert f"deleted the topics and groups in {server.data}" in said
     assert [path.read_text() for path in own] == ["mine", "mine"]
     assert "orders" not in server.start().command("topic", "list")
 
 
-def test_a_fresh_cluster_deletes_nothing_while_one_of_its_servers_runs(binary, make_server, tmp_path):
+def test_a_fresh_cluster_deletes_nothing_while_a_server_runs(binary, make_server, tmp_path):
     (tmp_path / "dev").mkdir()
     servers = [make_server({"data_dir": tmp_path / f"dev/server-{number}"}) for number in (1, 2, 3)]
     for server in (servers[0], servers[2]):
@@ -71,7 +74,8 @@ def test_a_fresh_cluster_deletes_nothing_while_one_of_its_servers_runs(binary, m
 
 
 def names_of_topics(client):
-    return [topic.name for topic in client.topics.ListTopics(topics.ListTopicsRequest(), timeout=SECONDS).topics]
+    listed = client.topics.ListTopics(topics.ListTopicsRequest(), timeout=SECONDS)
+    return [topic.name for topic in listed.topics]
 
 
 def test_a_benchmark_deletes_only_its_own_topic(make_server):

@@ -89,7 +89,8 @@ def append_without_timestamps(server, topic):
     """Appends three batches: by a gRPC call, a gRPC stream and HTTP."""
     client = Client(server.channel())
     client.produce(topic, [b"x"])
-    request = logs.ProduceStreamRequest(partition=place(topic), records=[records.Record(value=b"x")])
+    request = logs.ProduceStreamRequest(
+        partition=place(topic), records=[records.Record(value=b"x")])
     [answer] = client.log.ProduceStream(iter([request]), timeout=SECONDS)
     assert not answer.HasField("error")
     body = json.dumps({"partition": {"topic": topic}, "records": [{"value": "eA=="}]})

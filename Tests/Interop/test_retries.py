@@ -26,7 +26,8 @@ CHANGES = {
 
 
 def configure(client, topic, settings):
-    client.topics.ConfigureTopic(topics.ConfigureTopicRequest(name=topic, set=settings), timeout=SECONDS)
+    client.topics.ConfigureTopic(
+        topics.ConfigureTopicRequest(name=topic, set=settings), timeout=SECONDS)
 
 
 def batch_of(producer, sequence, codec="none", age=7200):
@@ -42,7 +43,8 @@ def send(server, topic, encoded):
 def stream(client, topic, *batches):
     requests = [logs.ProduceStreamRequest(partition=place(topic), encoded_batch=encoded)
                 for encoded in batches]
-    return [answer.base_offset for answer in client.log.ProduceStream(iter(requests), timeout=SECONDS)]
+    answers = client.log.ProduceStream(iter(requests), timeout=SECONDS)
+    return [answer.base_offset for answer in answers]
 
 
 @pytest.mark.parametrize("change", CHANGES)
@@ -72,7 +74,8 @@ def test_a_retry_is_a_duplicate_after_its_timestamp_has_become_too_old(shared, c
         return send(shared, topic, encoded) == (NONE, 0) and encoded
     encoded = eventually(stored, SECONDS, "that a batch arrives in time")
     probe = batch([VALUE], timestamp=int.from_bytes(encoded[35:43]))
-    eventually(lambda: send(shared, topic, probe)[0] == INVALID_TIMESTAMP, SECONDS, "that it is too old")
+    eventually(lambda: send(shared, topic, probe)[0] == INVALID_TIMESTAMP, SECONDS,
+               "that it is too old")
     assert send(shared, topic, encoded) == (NONE, 0)
 
 
