@@ -157,10 +157,11 @@ class Server:
 def environment(settings):
     """The environment of this process, with settings in place of its own; `None` leaves one out.
 
-    Servers have no HTTP port unless a test asks for one: they would all want the same."""
+    Servers have no HTTP port unless a test asks for one: they would all want the same. They do
+    not inherit this machine's proxy."""
     settings = {"listen.admin.address": "none", "listen.schemas.address": "none", **settings}
     variables = {name: value for name, value in os.environ.items()
-                 if not name.startswith("CORDWOOD_")}
+                 if not name.startswith("CORDWOOD_") and not name.lower().endswith("_proxy")}
     for key, value in settings.items():
         if value is not None:
             variables["CORDWOOD_" + key.upper().replace(".", "_")] = str(value)

@@ -35,8 +35,12 @@ package enum BucketCheck {
         }
         guard isStored else { return steps }
         step("get") { () throws(BucketError) in
-            try bucket.get(key, range: 100..<2000) == Array(bytes[100...])
-                ? nil : "the store returned other bytes than were written"
+            for start in [100, 0] {
+                guard try bucket.get(key, range: start..<2000) == Array(bytes[start...]) else {
+                    return "the store returned other bytes than were written"
+                }
+            }
+            return nil
         }
         step("list") { () throws(BucketError) in
             var isListed = false

@@ -11,6 +11,17 @@ package struct BucketSettings: Sendable, Equatable {
         case instance
     }
 
+    /// The server-side encryption that uploads ask for, with the names of the protocol.
+    package enum Encryption: String, Sendable, CaseIterable {
+        /// None is asked for, so the bucket's default applies.
+        case `default`
+        case storeKeys = "AES256"
+        case kms = "aws:kms"
+        case dualLayerKMS = "aws:kms:dsse"
+
+        package var usesKMS: Bool { self == .kms || self == .dualLayerKMS }
+    }
+
     package var bucket = ""
     /// The folder of all keys; empty for none.
     package var prefix = ""
@@ -28,6 +39,9 @@ package struct BucketSettings: Sendable, Equatable {
     package var credentialsEndpoint = ""
     /// The ARN of the role to assume with a web identity; empty for `AWS_ROLE_ARN`.
     package var role = ""
+    package var encryption = Encryption.default
+    /// The id, alias or ARN of the KMS key; empty for the store's default key.
+    package var encryptionKey = ""
     /// The limit of all uploads together, in bytes per second.
     package var uploadRate = 100 << 20
 

@@ -23,6 +23,15 @@ struct Call {
             }
         }
 
+        /// The permissions on the key of an object that is encrypted with KMS; `nil` for none.
+        var keyPermissions: String? {
+            switch self {
+            case .put: "kms:GenerateDataKey"
+            case .get: "kms:Decrypt"
+            case .delete, .list: nil
+            }
+        }
+
         var counter: WritableKeyPath<BucketFigures, Int> {
             switch self {
             case .put: \.puts
@@ -44,4 +53,11 @@ struct Call {
 
     /// The call as messages name it.
     var summary: String { "\(kind.rawValue) \(Refusal.excerpt(key ?? query["prefix"] ?? ""))" }
+
+    /// The error for a response that claims a success which it does not prove.
+    func unconfirmed(_ problem: String) -> BucketError {
+        BucketError(
+            .response,
+            "\(summary): \(problem); check remote.endpoint, and any gateway in front of the store")
+    }
 }

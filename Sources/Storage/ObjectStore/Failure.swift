@@ -35,7 +35,7 @@ extension Failure {
         let (bucket, code) = (settings.bucket, refusal.code)
         let source = "remote.credentials (\(settings.credentials.rawValue))"
         switch code {
-        case "NoSuchKey" where refusal.status == 404 && call.key != nil:
+        case "NoSuchKey" where refusal.status == 404 && [.get, .delete].contains(call.kind):
             return (.missingObject, "the object does not exist")
         case "NoSuchBucket", "InvalidBucketName":
             return (.bucket, "the bucket \(bucket) does not exist; check remote.bucket")
@@ -52,7 +52,17 @@ extension Failure {
         case "InvalidObjectState":
             return (.permission, "the object is archived; check the lifecycle rules of the bucket")
         case _ where refusal.isTemporary:
-            return (.unavailable, "the store at remote.endpoint is unavailable")
+            // SeaweedFS reports a KMS that it lacks as an internal error.
+            let encrypts = call.kind == .put && settings.encryption != .default
+            let other = encrypts ? ", or cannot apply remote.encryption" : ""
+            return (.unavailable, "the store at remote.endpoint is unavailable\(other)")
+        case _ where refusal.concernsKMS:
+            let needed = call.kind.keyPermissions ?? "access"
+            return (
+                .permission,
+                "the KMS key cannot be used; it must exist and be enabled, and \(source) needs "
+                    + "\(needed) on it; check remote.encryption and remote.encryption_key"
+            )
         case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion",
             "IllegalLocationConstraintException":
             guard let region = refusal.region, region != settings.region else {
@@ -61,12 +71,23 @@ extension Failure {
             return (
                 .region, "the bucket is in \(region), not \(settings.region); set remote.region"
             )
-        case _ where refusal.status == 401 || refusal.status == 403:
-            let needed = "\(call.kind.permissions) on the bucket \(bucket)"
+        case _ where refusal.status == 401 || refusal.status == 403 || code == "AccessDenied":
+            let needed = permissions(for: call.kind, settings)
             return (.permission, "permission denied; the key of \(source) needs \(needed)")
+        case _ where refusal.concernsEncryption:
+            return (.response, "the store refuses the encryption; check remote.encryption")
         default:
             return (.response, "unexpected response; check remote.endpoint and remote.path_style")
         }
+    }
+
+    private static func permissions(for kind: Call.Kind, _ settings: BucketSettings) -> String {
+        var text = "\(kind.permissions) on the bucket \(settings.bucket)"
+        if settings.encryption.usesKMS, let more = kind.keyPermissions {
+            text += ", and \(more) on the KMS key"
+        }
+        return kind == .put
+            ? text + "; the bucket's policy may also prescribe remote.encryption" : text
     }
 }
 
@@ -80,13 +101,18 @@ struct Refusal {
     ]
     private static let temporaryCodes = [
         "RequestTimeout", "OperationAborted", "IncompleteBody", "SlowDown", "TemporaryRedirect",
-        "Throttling", "IDPCommunicationError",
+        "Throttling", "IDPCommunicationError", "InternalError", "ServiceUnavailable",
+        "ThrottlingException", "KMS.ThrottlingException", "KMS.KMSInternalException",
+        "KMS.DependencyTimeoutException", "KMS.KeyUnavailableException",
     ]
 
     let status: UInt
     let code: String
     /// The region of the bucket, if the store names it.
     let region: String?
+    /// Whether the code or the message names the key management service.
+    let concernsKMS: Bool
+    let concernsEncryption: Bool
     /// The status, the code and the message.
     let summary: String
 
@@ -104,6 +130,10 @@ struct Refusal {
         code = (["AccessDenied", "InvalidRequest"].contains(given) ? implied : nil) ?? given
         region = (response.headers.first(name: "x-amz-bucket-region") ?? error?["Region"]?.text)
             .flatMap { $0.isEmpty ? nil : shown($0) }
+        // Whole words only: a message may repeat the name of a bucket or of an object.
+        let words = "\(given) \(message)".lowercased().split(separator: " ")
+        concernsKMS = words.contains { $0 == "kms" || $0.hasPrefix("kms:") || $0.hasPrefix("kms.") }
+        concernsEncryption = words.contains { $0.hasSuffix("encryption") }
         summary = ["HTTP \(status)", shown(given), shown(message)].filter { !$0.isEmpty }
             .joined(separator: ": ")
     }

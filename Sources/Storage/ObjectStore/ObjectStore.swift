@@ -9,3 +9,5 @@
 //
 // `S3Client` is made from `BucketSettings`, and hands out buckets. Calls block their threads, while
 // an event loop of this module moves the bytes. `BucketCheck` tries each call once.
+//
+// A call succeeds only on a response that proves its effect, never on a status alone.

@@ -1,37 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Buckets
-internal import Bytes
-internal import Crypto
 internal import NIOHTTP1
 
 /// The four calls, as PutObject, GetObject, DeleteObject and ListObjectsV2.
+///
+/// Status 200 alone proves nothing: gateways send it with pages of their own, or with no body.
 struct S3Bucket: Bucket {
-    private struct Page {
-        var objects: [ListedObject] = []
-        /// The token of the next page; `nil` on the last.
-        var next: String?
-    }
-
-    /// Room for 1,000 keys of 1,024 bytes that are all escaped.
-    private static let pageSizeMax = 8 << 20
-
     let client: S3Client
     let patience: Duration
 
-    private var folder: String { client.settings.folder }
+    var folder: String { client.settings.folder }
 
-    func put(_ key: String, _ content: ObjectContent) throws(BucketError) {
-        var digest = Insecure.MD5()
-        try content.write { bytes throws(BucketError) in
-            try client.checkOpen()
-            bytes.withUnsafeBytes { digest.update(bufferPointer: $0) }
-        }
-        let call = Call(
-            kind: .put, key: folder + key,
-            headers: ["content-md5": Base64.encode(Array(digest.finalize()))], content: content)
-        try client.perform(call, patience: patience) { $0.status == 200 ? () : nil }
-    }
+    // MARK: Reading
 
     func get(_ key: String, range: Range<Int>) throws(BucketError) -> [UInt8] {
         try get(key, range: range, blockSize: .max).first ?? []
@@ -43,54 +24,100 @@ struct S3Bucket: Bucket {
         let wanted = "\(range.lowerBound)-\(range.upperBound - 1)"
         let call = Call(
             kind: .get, key: folder + key, headers: ["range": "bytes=\(wanted)"],
-            expected: .init(status: 206, sizeMax: range.count, blockSize: blockSize))
-        return try client.perform(call, patience: patience) { response throws(Failure) in
-            if response.status == 416 { return [] }
-            guard response.status / 100 == 2 else { return nil }
-            let given = response.headers.first(name: "content-range") ?? "none"
-            guard response.status == 206, !response.isOversized,
-                Self.matches(given, range, count: response.size)
-            else {
-                throw Failure(
-                    .response,
-                    "\(call.summary): the store at remote.endpoint did not send bytes \(wanted) "
-                        + "(HTTP \(response.status), Content-Range: \(Refusal.excerpt(given)))")
-            }
-            return response.blocks
+            expected: .init(sizeMax: range.count, blockSize: blockSize))
+        let response = try client.perform(call, patience: patience) { response in
+            response.status / 100 == 2 || Self.endsBefore(range, response) ? response : nil
         }
+        let given = response.headers.first(name: "content-range") ?? "none"
+        switch response.status {
+        case 416: return []
+        case 206 where !response.isOversized && Self.matches(given, range, count: response.size):
+            return response.blocks
+        case 200 where range.lowerBound == 0 && response.size <= range.count:
+            if try isWholeObject(key, response) { return response.blocks }
+        default: break
+        }
+        throw call.unconfirmed(
+            "the store did not send bytes \(wanted) (HTTP \(response.status), Content-Range: "
+                + "\(Refusal.excerpt(given)))")
     }
 
-    func delete(_ key: String) throws(BucketError) {
-        do {
-            try client.perform(Call(kind: .delete, key: folder + key), patience: patience) {
-                $0.status == 204 || $0.status == 200 ? () : nil
-            }
-        } catch {
-            guard error.reason == .missingObject else { throw error }
-        }
+    /// Whether a Content-Range and the size of its body are all of `range` that the object has.
+    private static func matches(_ header: String, _ range: Range<Int>, count: Int) -> Bool {
+        guard let size = objectSize(in: header), size > range.lowerBound else { return false }
+        let end = min(size, range.upperBound)
+        return header == "bytes \(range.lowerBound)-\(end - 1)/\(size)"
+            && count == end - range.lowerBound
     }
+
+    /// Whether a response is the store's answer that the object ends before a range.
+    private static func endsBefore(_ range: Range<Int>, _ response: Reply) -> Bool {
+        guard response.status == 416 else { return false }
+        guard let size = response.headers.first(name: "content-range").flatMap(objectSize) else {
+            return Refusal(response, secrets: []).code == "InvalidRange"
+        }
+        return size <= range.lowerBound
+    }
+
+    private static func objectSize(in contentRange: String) -> Int? {
+        contentRange.split(separator: "/").last.flatMap { Int($0) }
+    }
+
+    /// Whether the body of a response with status 200 is the object: by its ETag, or else by its size.
+    private func isWholeObject(_ key: String, _ response: Reply) throws(BucketError) -> Bool {
+        guard !response.isOversized, response.headers.contains(name: "etag"),
+            response.headers.first(name: "content-type")?.lowercased().contains("html") != true
+        else { return false }
+        var digest = ObjectDigest()
+        for block in response.blocks { digest.add(block) }
+        if digest.matchesETag(of: response) { return true }
+        var isListed = false
+        try list(key, folders: false) { page in
+            if page.contains(ListedObject(key: key, size: response.size)) { isListed = true }
+        }
+        return isListed
+    }
+
+    // MARK: Deleting
+
+    func delete(_ key: String) throws(BucketError) {
+        let call = Call(kind: .delete, key: folder + key)
+        do throws(BucketError) {
+            let status = try client.perform(call, patience: patience) { response in
+                [200, 204].contains(response.status) && response.isBlank ? response.status : nil
+            }
+            guard status == 200 else { return }
+            // The protocol has 204, so this may be a gateway's answer.
+            _ = try get(key, range: 0..<1)
+        } catch  where error.reason == .missingObject {
+            return
+        }
+        throw call.unconfirmed("the deletion was acknowledged, but the object still exists")
+    }
+
+    // MARK: Listing
 
     func list(
         _ prefix: String, folders: Bool, page: ([ListedObject]) throws(BucketError) -> Void
     ) throws(BucketError) {
         var call = Call(
             kind: .list, query: ["list-type": "2", "prefix": folder + prefix],
-            expected: .init(status: 200, sizeMax: Self.pageSizeMax))
+            expected: .init(sizeMax: ListingPage.sizeMax))
         if folders { call.query["delimiter"] = "/" }
         // The hashes of the tokens so far: a store that repeats one would never end the listing.
         var seen: Set<Int> = []
         repeat {
             let next = try client.perform(call, patience: patience) {
-                response throws(Failure) -> Page? in
+                response throws(Failure) -> ListingPage? in
                 guard response.status == 200 else { return nil }
-                guard let next = parse(response.body, prefix: folder + prefix),
+                guard let next = ListingPage(response.body, answering: call, client.settings),
                     next.next.map({ seen.insert($0.hashValue).inserted }) ?? true
                 else {
                     // Amazon documents that a response with status 200 may be invalid XML.
                     throw Failure(
                         .response,
-                        "\(call.summary): the listing is malformed or too large; check "
-                            + "remote.endpoint and remote.path_style",
+                        "\(call.summary): the listing is malformed, too large or of other objects; "
+                            + "check remote.endpoint and remote.path_style",
                         isTemporary: !response.isOversized)
                 }
                 return next
@@ -98,39 +125,5 @@ struct S3Bucket: Bucket {
             if !next.objects.isEmpty { try page(next.objects) }
             call.query["continuation-token"] = next.next
         } while call.query["continuation-token"] != nil
-    }
-
-    /// Whether a Content-Range and the size of its body are all of `range` that the object has.
-    private static func matches(_ header: String, _ range: Range<Int>, count: Int) -> Bool {
-        guard let size = header.split(separator: "/").last.flatMap({ Int($0) }),
-            size > range.lowerBound
-        else { return false }
-        let end = min(size, range.upperBound)
-        return header == "bytes \(range.lowerBound)-\(end - 1)/\(size)"
-            && count == end - range.lowerBound
-    }
-
-    private func parse(_ body: [UInt8], prefix: String) -> Page? {
-        guard let root = XMLElement(body), root.name == "ListBucketResult",
-            let isTruncated = root["IsTruncated"].flatMap({ Bool($0.text) })
-        else { return nil }
-        var page = Page()
-        if isTruncated {
-            guard let token = root["NextContinuationToken"]?.text, !token.isEmpty else {
-                return nil
-            }
-            page.next = token
-        }
-        let folderSize = folder.utf8.count
-        for entry in root.children where ["Contents", "CommonPrefixes"].contains(entry.name) {
-            let isFolder = entry.name == "CommonPrefixes"
-            guard let key = entry[isFolder ? "Prefix" : "Key"]?.text.utf8,
-                key.starts(with: prefix.utf8),
-                let size = isFolder ? 0 : entry["Size"].flatMap({ Int($0.text) }), size >= 0
-            else { return nil }
-            let relative = String(decoding: key.dropFirst(folderSize), as: UTF8.self)
-            page.objects.append(ListedObject(key: relative, size: size))
-        }
-        return page
     }
 }

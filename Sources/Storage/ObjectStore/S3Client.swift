@@ -23,24 +23,28 @@ package final class S3Client: Sendable {
     private let transport: Transport
     private let credentials: CredentialCache
     private let counts = Mutex(BucketFigures())
+    private let hasSeenKMS = Atomic(false)
     /// The time at which the upload rate permits the next bytes.
     private let nextSend = Mutex(ContinuousClock.now)
 
     /// Reads the CA file; contacts nobody, and reads no credentials yet.
     package convenience init(
-        settings: BucketSettings, logger: Logger, readFile: @escaping FileReader
+        settings: BucketSettings, userAgent: String, logger: Logger, readFile: @escaping FileReader
     ) throws(BucketError) {
-        try self.init(settings: settings, logger: logger, readFile: readFile, host: Host())
+        try self.init(
+            settings: settings, userAgent: userAgent, logger: logger, readFile: readFile,
+            host: Host())
     }
 
-    init(settings: BucketSettings, logger: Logger, readFile: @escaping FileReader, host: Host)
-        throws(BucketError)
-    {
+    init(
+        settings: BucketSettings, userAgent: String, logger: Logger, readFile: @escaping FileReader,
+        host: Host
+    ) throws(BucketError) {
         precondition(settings.uploadRate > 0, "the upload rate is \(settings.uploadRate)")
         self.settings = settings
         self.host = host
         self.logger = logger
-        transport = try Transport(ca: settings.ca)
+        transport = try Transport(ca: settings.ca, userAgent: userAgent, variables: host.variable)
         credentials = CredentialCache(
             CredentialLoader(
                 settings: settings, transport: transport, host: host, readFile: readFile),
@@ -64,6 +68,12 @@ package final class S3Client: Sendable {
         guard !transport.isClosed else { throw Failure.stopped.error }
     }
 
+    /// Whether uploads are encrypted with KMS, by the settings or by the bucket's default.
+    var usesKMS: Bool { settings.encryption.usesKMS || hasSeenKMS.load(ordering: .relaxed) }
+
+    /// Notes that the store has encrypted an upload with KMS.
+    func noteKMS() { hasSeenKMS.store(true, ordering: .relaxed) }
+
     /// Makes attempts until `interpret` accepts a response; it returns `nil` for the store's errors.
     func perform<Value>(
         _ call: Call, patience: Duration, interpret: (Reply) throws(Failure) -> Value?
@@ -78,7 +88,7 @@ package final class S3Client: Sendable {
                 let used = try credentials.current()
                 if let last = refusals.last, last.credentials == used { throw Failure(last.error) }
                 let response = try send(call, used, patience: patience)
-                if let value = try interpret(response) { return value }
+                if !response.hidesError, let value = try interpret(response) { return value }
                 failure = Failure(response, to: call, settings, secrets: used.secrets)
                 if failure.error.reason == .credentials {
                     credentials.discard(used)

@@ -147,7 +147,7 @@ final class CredentialsTests: Sendable {
 
     @Test("credentials that expire during an upload are renewed, and the upload is repeated")
     func expiry() throws {
-        let store = try MockStore(.error(400, "ExpiredToken"), .reply(200))
+        let store = try MockStore(.error(400, "ExpiredToken"), .stored)
         let issuer = try MockStore(issued("one"), issued("two"))
         try bucket(store, .container, issuer).put("k", ObjectContent([1, 2]))
         #expect(store.requests.map { $0["x-amz-security-token"] } == ["token-one", "token-two"])

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Buckets
+import Bytes
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -24,6 +25,8 @@ final class MockStore: Sendable {
 
     enum Answer {
         case reply(Int, String = "", headers: HTTPHeaders = [:])
+        /// Confirms an upload with the MD5 of its body.
+        case stored
         /// Replies to the head of the request, and then reads nothing more.
         case early(Int, String)
         case reset
@@ -32,6 +35,19 @@ final class MockStore: Sendable {
 
         static func error(_ status: Int, _ code: String, _ more: String = "") -> Self {
             .reply(status, "<?xml version=\"1.0\"?>\n<Error><Code>\(code)</Code>\(more)</Error>")
+        }
+
+        /// A page of a listing.
+        static func page(_ entries: String, of prefix: String = "a/k", next: String? = nil) -> Self
+        {
+            let token = next.map { "<NextContinuationToken>\($0)</NextContinuationToken>" } ?? ""
+            return .reply(
+                200,
+                """
+                <ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Delimiter/>
+                <Prefix>\(prefix)</Prefix><IsTruncated>\(next != nil)</IsTruncated>
+                \(token)\(entries)</ListBucketResult>
+                """)
         }
     }
 
@@ -64,12 +80,16 @@ final class MockStore: Sendable {
                 switch answer {
                 case .early, .hang: _ = context.channel.setOption(.autoRead, value: false)
                 case .reset: context.close(promise: nil)
-                case .reply: break
+                case .reply, .stored: break
                 }
             case (.body(let buffer), _):
                 script.requests.withLock { $0[index].body += Array(buffer: buffer) }
             case (.end, .reply(let status, let body, let headers)):
                 send(status, body, headers, context)
+            case (.end, .stored):
+                var digest = ObjectDigest()
+                digest.add(script.requests.withLock { $0[index].body })
+                send(200, "", ["etag": "\"\(Hexadecimal.text(digest.md5))\""], context)
             case (.end, _): break
             }
         }
@@ -93,7 +113,9 @@ final class MockStore: Sendable {
     private let channel: any Channel
 
     /// - Parameter answers: The answers in their order; the last is repeated.
-    init(_ answers: Answer...) throws {
+    convenience init(_ answers: Answer...) throws { try self.init(answers: answers) }
+
+    init(answers: [Answer]) throws {
         let script = Script(answers)
         self.script = script
         channel = try ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -135,7 +157,8 @@ final class MockStore: Sendable {
         host.backoffRange = .milliseconds(1) ... .milliseconds(2)
         change(&settings, &host)
         let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        return try S3Client(settings: settings, logger: logger, readFile: readFile, host: host)
+        return try S3Client(
+            settings: settings, userAgent: "Test/1", logger: logger, readFile: readFile, host: host)
     }
 }
 

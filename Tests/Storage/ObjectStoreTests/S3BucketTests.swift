@@ -8,16 +8,6 @@ import Testing
 
 @Suite("The four calls")
 struct S3BucketTests {
-    private static func page(_ entries: String, next: String? = nil) -> MockStore.Answer {
-        let token = next.map { "<NextContinuationToken>\($0)</NextContinuationToken>" } ?? ""
-        return .reply(
-            200,
-            """
-            <ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Delimiter/>
-            <IsTruncated>\(next != nil)</IsTruncated>\(token)\(entries)</ListBucketResult>
-            """)
-    }
-
     private func list(_ bucket: any Bucket) throws -> [ListedObject] {
         var all: [ListedObject] = []
         try bucket.list("k", folders: true) { all += $0 }
@@ -26,7 +16,7 @@ struct S3BucketTests {
 
     @Test("an upload has its length and a signed MD5")
     func put() throws {
-        let store = try MockStore(.reply(200))
+        let store = try MockStore(.stored)
         let client = try store.client()
         try client.hasty.put("b c+", ObjectContent(Array("abc".utf8)))
         try client.hasty.put("empty", ObjectContent([]))
@@ -51,7 +41,7 @@ struct S3BucketTests {
             if passes == failingPass { throw error }
             try sink([2])
         }
-        let client = try MockStore(.reply(200)).client()
+        let client = try MockStore(.stored).client()
         #expect(failure { try client.patient.put("k", content) } == error)
         #expect(passes == failingPass)
     }
@@ -59,7 +49,7 @@ struct S3BucketTests {
     @Test("content of the wrong size is refused", arguments: [1, 3])
     func wrongSize(size: Int) throws {
         let content = ObjectContent(size: size) { sink throws(BucketError) in try sink([1, 2]) }
-        let client = try MockStore(.reply(200)).client()
+        let client = try MockStore(.stored).client()
         #expect(failure { try client.hasty.put("k", content) }?.reason == .content)
     }
 
@@ -108,9 +98,9 @@ struct S3BucketTests {
     @Test("a listing follows the token past short and empty pages")
     func paging() throws {
         let store = try MockStore(
-            Self.page("<Contents><Key>a/k&amp;&#x41;</Key><Size>7</Size></Contents>", next: "1+/="),
-            Self.page("", next: "2"), .reply(200, "<ListBucketResult><IsTruncated>fal"),
-            Self.page("<CommonPrefixes><Prefix>a/k/</Prefix></CommonPrefixes>"))
+            .page("<Contents><Key>a/k&amp;&#x41;</Key><Size>7</Size></Contents>", next: "1+/="),
+            .page("", next: "2"), .reply(200, "<ListBucketResult><IsTruncated>fal"),
+            .page("<CommonPrefixes><Prefix>a/k/</Prefix></CommonPrefixes>"))
         #expect(
             try list(store.client().patient) == [
                 ListedObject(key: "k&A", size: 7), ListedObject(key: "k/", size: 0),
@@ -122,16 +112,16 @@ struct S3BucketTests {
 
     @Test("a listing that is incomplete, endless or too large is an error", arguments: 0..<8)
     func badListing(index: Int) throws {
-        let answers = [
+        let answers: [MockStore.Answer] = [
             .reply(
                 200,
                 "<ListAllMyBucketsResult><IsTruncated>false</IsTruncated></ListAllMyBucketsResult>"),
-            .reply(200, "<ListBucketResult></ListBucketResult>"),
-            Self.page("", next: ""), Self.page("", next: "again"),
-            Self.page("<Contents><Key>other</Key><Size>1</Size></Contents>"),
-            Self.page(String(repeating: " ", count: 8 << 20)),
-            Self.page(String(repeating: "<a>", count: 20) + String(repeating: "</a>", count: 20)),
-            Self.page("<a></b>"),
+            .reply(200, "<ListBucketResult><Prefix>a/k</Prefix></ListBucketResult>"),
+            .page("", next: ""), .page("", next: "again"),
+            .page("<Contents><Key>other</Key><Size>1</Size></Contents>"),
+            .page(String(repeating: " ", count: 8 << 20)),
+            .page(String(repeating: "<a>", count: 20) + String(repeating: "</a>", count: 20)),
+            .page("<a></b>"),
         ]
         let client = try MockStore(answers[index]).client()
         #expect(failure { try list(client.hasty) }?.reason == .response)
@@ -140,7 +130,7 @@ struct S3BucketTests {
     @Test("the check reports each step that a store gets wrong")
     func check() throws {
         let stale = MockStore.Answer.error(416, "InvalidRange")
-        let store = try MockStore(.reply(200), stale, Self.page(""), .reply(204), stale)
+        let store = try MockStore(.stored, stale, .page("", of: "a/check/"), .reply(204), stale)
         let steps = BucketCheck.run(on: try store.client().hasty)
         #expect(steps.map(\.name) == ["put", "get", "list", "delete", "get missing"])
         #expect(steps.map(\.error?.reason) == [nil, .response, .response, nil, .response])

@@ -25,7 +25,7 @@ struct S3ClientTests {
     func retries() throws {
         let store = try MockStore(
             .error(500, "InternalError"), .error(503, "SlowDown"), .reply(429), .reset,
-            .error(400, "RequestTimeout"), .reply(200))
+            .error(400, "RequestTimeout"), .stored)
         let time = Atomic<Int64>(0)
         let client = try store.client { _, host in
             host.milliseconds = { time.add(1000, ordering: .relaxed).newValue }

@@ -33,6 +33,11 @@ extension SettingsRules {
                 keys: ["remote.path_style", "remote.endpoint"],
                 demand: "a store at an IP address requires the path style",
                 holds: { _ in bucket.pathStyle != false || store?.isAddress != true }),
+            Rule(
+                keys: ["remote.encryption_key", "remote.encryption"],
+                demand: "remote.encryption_key has no effect without encryption by KMS",
+                hint: "Set remote.encryption to aws:kms.",
+                holds: { _ in bucket.encryptionKey.isEmpty || bucket.encryption.usesKMS }),
         ]
     }
 

@@ -4,7 +4,7 @@ internal import ObjectStore
 
 extension SettingsTable {
     /// Settings for object storage.
-    static let remote = remoteLocation + remoteCredentials + remoteUse
+    static let remote = remoteLocation + remoteCredentials + remoteEncryption + remoteUse
 
     private static let remoteLocation: [SettingDefinition] = [
         .text(
@@ -88,6 +88,26 @@ extension SettingsTable {
             "remote.role", \.remoteValues.bucket.role, range: "the ARN of a role, or empty",
             about: "Role that web-identity assumes. If empty, AWS_ROLE_ARN is used.",
             isValid: { $0.isEmpty || $0.hasPrefix("arn:") }),
+    ]
+
+    private static let remoteEncryption: [SettingDefinition] = [
+        .choice(
+            "remote.encryption", \.remoteValues.bucket.encryption,
+            about: """
+                Server-side encryption of new objects. default asks for none, so the bucket's \
+                default applies. AES256 uses the store's own keys; aws:kms and aws:kms:dsse use a \
+                KMS key. An upload fails unless the store confirms the encryption.
+                """
+        ).shared,
+        .text(
+            "remote.encryption_key", \.remoteValues.bucket.encryptionKey,
+            range: "the id, alias or ARN of a KMS key, or empty",
+            about: """
+                KMS key for aws:kms and aws:kms:dsse. If empty, the store's default key is used. \
+                Earlier objects keep their keys, which must stay enabled.
+                """,
+            isValid: { $0.count <= 2048 && isWord($0, besides: ".-_:/") }
+        ).shared,
     ]
 
     private static let cacheSizes = (16 << 20)...(1 << 40)

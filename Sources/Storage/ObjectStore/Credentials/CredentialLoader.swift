@@ -92,10 +92,12 @@ struct CredentialLoader: Sendable {
         guard headers.values.allSatisfy({ $0.utf8.allSatisfy { 0x20...0x7e ~= $0 } }) else {
             throw Failure(.credentials, "\(source): the token is not one line of ASCII")
         }
+        // A proxy would reach the agent of its own machine, and see the credentials.
+        let mayUseProxy = settings.credentials == .webIdentity
         let response = try transport.send(
             Transport.Request(
                 method: method, url: url, headers: headers, content: content,
-                stallMax: host.stallRange.lowerBound, peer: peer))
+                stallMax: host.stallRange.lowerBound, peer: peer, mayUseProxy: mayUseProxy))
         if response.status == 200 { return response.body }
         let refusal = Refusal(response, secrets: [secret])
         throw Failure(

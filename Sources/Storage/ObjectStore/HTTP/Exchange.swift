@@ -26,6 +26,14 @@ struct Reply {
 
     var body: [UInt8] { blocks.count == 1 ? blocks[0] : Array(blocks.joined()) }
 
+    /// Whether the body is empty or white space.
+    var isBlank: Bool { !isOversized && blocks.allSatisfy { $0.allSatisfy { $0 <= 0x20 } } }
+
+    /// Whether the status is 200 although the body is an error, as stores and gateways send it.
+    var hidesError: Bool {
+        status == 200 && size <= Exchange.smallBodyMax && XMLElement(body)?.name == "Error"
+    }
+
     /// Appends bytes to the body; the caller has checked the limit, also of the announced length.
     fileprivate mutating func append(_ bytes: UnsafeRawBufferPointer, blockSize: Int) {
         var rest = bytes[...]
@@ -46,7 +54,6 @@ struct Reply {
 final class Exchange: HTTPClientResponseDelegate {
     /// The response of success.
     struct Expectation {
-        var status: UInt = 200
         /// The most bytes of its body.
         var sizeMax = Exchange.smallBodyMax
         /// The bytes in each block of its body.
@@ -113,7 +120,12 @@ final class Exchange: HTTPClientResponseDelegate {
     func didFinishRequest(task: HTTPClient.Task<Void>) {}
 
     private func sizeMax(_ response: Reply) -> Int {
-        response.status == expected.status ? expected.sizeMax : Self.smallBodyMax
+        switch response.status {
+        case 206: expected.sizeMax
+        // The body may be an error in place of the few bytes that are expected.
+        case 200: max(expected.sizeMax, Self.smallBodyMax)
+        default: Self.smallBodyMax
+        }
     }
 
     private func next(_ task: HTTPClient.Task<Void>, isOversized: Bool) -> EventLoopFuture<Void> {

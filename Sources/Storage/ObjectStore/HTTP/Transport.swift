@@ -2,6 +2,7 @@
 
 internal import AsyncHTTPClient
 internal import Buckets
+internal import Bytes
 internal import Dispatch
 internal import Encryption
 internal import NIOCore
@@ -23,10 +24,17 @@ final class Transport: Sendable {
         var stallMax: Duration
         /// The peer and its setting, for messages.
         var peer: String
+        var mayUseProxy = true
         /// Called before bytes of the content are sent, with their number.
         var willSend: (Int) throws(Failure) -> Void = { _ in }
         /// The most bytes that are sent at once.
         var sliceMax = Transport.sliceMax
+    }
+
+    /// The way to a server.
+    private struct Route: Hashable {
+        var host: String
+        var proxy: ProxyChoice?
     }
 
     static let sliceMax = 256 << 10
@@ -37,13 +45,20 @@ final class Transport: Sendable {
     private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1).next()
 
     private let roots: NIOSSLTrustRoots?
-    /// By host, which only the settings and the environment name; `nil` once closed.
-    private let clients = Mutex<[String: HTTPClient]?>([:])
+    private let userAgent: String
+    private let variables: @Sendable (String) -> String?
+    /// By route, which only the settings and the environment name; `nil` once closed.
+    private let clients = Mutex<[Route: HTTPClient]?>([:])
     /// The semaphores on which threads wait; `nil` once closed.
     private let waiting = Mutex<[DispatchSemaphore]?>([])
 
-    /// - Parameter ca: The file with the CA certificates; empty for those of the system.
-    init(ca: String) throws(BucketError) {
+    /// - Parameters:
+    ///   - ca: The file with the CA certificates; empty for those of the system.
+    ///   - variables: The environment, which may name proxies.
+    init(ca: String, userAgent: String, variables: @escaping @Sendable (String) -> String?)
+        throws(BucketError)
+    {
+        (self.userAgent, self.variables) = (userAgent, variables)
         guard !ca.isEmpty else {
             roots = nil
             return
@@ -94,9 +109,16 @@ final class Transport: Sendable {
         guard
             let head = try? HTTPClient.Request(
                 url: request.url, method: request.method,
-                headers: HTTPHeaders(request.headers.map { ($0, $1) }), body: body)
+                headers: HTTPHeaders(
+                    request.headers.map { ($0, $1) } + [("user-agent", userAgent)]), body: body)
         else { throw Failure(.unavailable, "the URL of \(request.peer) is invalid") }
-        guard let client = client(for: head.host) else { throw .stopped }
+        var (request, route) = (request, Route(host: head.host))
+        if request.mayUseProxy {
+            route.proxy = try ProxyChoice(
+                for: head.host, port: head.port, usesTLS: head.useTLS, variables: variables)
+        }
+        if let proxy = route.proxy { request.peer += " through \(proxy.summary)" }
+        guard let client = client(for: route) else { throw .stopped }
         let task = client.execute(request: head, delegate: exchange)
         defer { task.cancel() }
         task.futureResult.whenComplete { result in
@@ -115,22 +137,30 @@ final class Transport: Sendable {
         throw Self.failure(error, request)
     }
 
-    private func client(for host: String) -> HTTPClient? {
+    private func client(for route: Route) -> HTTPClient? {
         clients.withLock { clients in
-            if clients?[host] == nil { clients?[host] = makeClient(for: host) }
-            return clients?[host]
+            if clients?[route] == nil { clients?[route] = makeClient(for: route) }
+            return clients?[route]
         }
     }
 
-    private func makeClient(for host: String) -> HTTPClient {
+    private func makeClient(for route: Route) -> HTTPClient {
         var configuration = HTTPClient.Configuration(
-            host: host, trusting: roots, legacyCiphers: false
+            host: route.host, trusting: roots, legacyCiphers: false
         ) { channel in
             // The library reads 64 KiB at a time, and each read passes through all its layers.
             channel.setOption(
                 .recvAllocator,
                 value: AdaptiveRecvByteBufferAllocator(
                     minimum: 4 << 10, initial: 64 << 10, maximum: 512 << 10))
+        }
+        configuration.proxy = route.proxy.map { proxy in
+            .server(
+                host: proxy.host, port: proxy.port,
+                authorization: proxy.login.map {
+                    .basic(credentials: Base64.encode(Array($0.utf8)))
+                },
+                connectHeaders: ["user-agent": userAgent])
         }
         configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit =
             Self.connectionsMax
@@ -220,6 +250,10 @@ final class Transport: Sendable {
         let cause: String
         if let tls = error?.serverTLSFailure {
             cause = "\(tls); check remote.ca and the URL"
+        } else if error as? HTTPClientError == .proxyAuthenticationRequired {
+            cause = "the proxy requires a valid user and password"
+        } else if error as? HTTPClientError == .invalidProxyResponse {
+            cause = "the proxy refuses the connection"
         } else if let error = error as? NIOConnectionError {
             cause = error.connectionErrors.first.map { "\($0.error)" } ?? "its name is not resolved"
         } else {

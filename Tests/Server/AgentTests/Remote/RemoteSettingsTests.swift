@@ -66,6 +66,9 @@ struct RemoteSettingsTests {
                 [".credentials": "container", ".credentials_endpoint": "http://169.254.example"],
                 "without TLS, remote.credentials_endpoint"
             ),
+            ([".encryption": "kms"], "remote.encryption"),
+            ([".encryption": "aws:kms", ".encryption_key": "a b"], "remote.encryption_key"),
+            ([".encryption": "AES256", ".encryption_key": "k"], "_key has no effect"),
             ([".cache": "15MiB"], "remote.cache"), ([".points": "0"], "remote.points"),
             ([".point.interval": "999ms"], "remote.point.interval"),
         ])

@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A gateway in front of the store answers for it, and its answers prove nothing."""
+
+import contextlib
+import dataclasses
+import http.client
+import http.server
+import re
+import subprocess
+import threading
+
+import pytest
+
+from cluster import SECONDS
+from server import environment, eventually
+from stores import bucket, object_store  # noqa: F401
+from tiers import (
+    FAILURE, KAFKA_STORAGE_ERROR, LOST, Topic, problems, standalone, wait_for_problem,
+    wait_until_solved)
+
+
+@dataclasses.dataclass
+class Answer:
+    status: int
+    body: bytes = b""
+    headers: dict = dataclasses.field(default_factory=dict)
+
+
+PAGE = Answer(200, b"<html><body>Maintenance</body></html>",
+              {"etag": '"5f-25"', "content-type": "text/html"})
+ANSWERS = {
+    "error": Answer(200, b"<Error><Code>AccessDenied</Code></Error>"), "page": PAGE,
+    "empty": Answer(200), "etag": Answer(200, headers={"etag": f'"{"0" * 32}"'}),
+    "404": Answer(404, PAGE.body), "416": Answer(416, PAGE.body),
+    "listing": Answer(200, b"<ListBucketResult><Prefix>other/</Prefix>"
+                           b"<IsTruncated>false</IsTruncated></ListBucketResult>")}
+
+
+class Relay(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def relay(self):
+        self.body = self.rfile.read(int(self.headers.get("content-length", 0)))
+        self.kind = "LIST" if "list-type=" in self.path else self.command
+        answer = self.server.answer(self) or self.ask_store()
+        self.send_response_only(answer.status)
+        for name, value in (answer.headers | {"content-length": len(answer.body)}).items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(answer.body)
+
+    do_GET = do_PUT = do_DELETE = relay  # noqa: N815
+
+    def ask_store(self):
+        with contextlib.closing(
+                http.client.HTTPConnection("127.0.0.1", self.server.store_port)) as store:
+            store.request(self.command, self.path, self.body, dict(self.headers))
+            response = store.getresponse()
+            return Answer(response.status, response.read(), {
+                name.lower(): value for name, value in response.getheaders()
+                if name.lower() not in ("transfer-encoding", "connection")})
+
+
+@pytest.fixture
+def gateway(object_store):
+    """Passes on each request for which `answer` returns None."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as gateway:
+        gateway.store_port, gateway.answer = object_store.port, lambda _: None
+        gateway.settings = {"remote.endpoint": f"http://127.0.0.1:{gateway.server_port}"}
+        threading.Thread(target=gateway.serve_forever, args=(0.05,), daemon=True).start()
+        yield gateway
+        gateway.shutdown()
+
+
+@pytest.fixture
+def server(binary, tmp_path, object_store, gateway):
+    with standalone(binary, tmp_path, object_store, gateway.settings) as server:
+        yield server
+
+
+def check(binary, settings):
+    return subprocess.run([binary, "remote", "check"], env=environment(settings), text=True,
+                          capture_output=True, timeout=SECONDS)
+
+
+@pytest.mark.parametrize("answer", ["error", "page", "empty", "etag"])
+def test_a_segment_that_the_gateway_drops_is_uploaded_again(server, gateway, answer):
+    def drop(request):
+        is_segment = request.kind == "PUT" and request.path.endswith("segment")
+        return ANSWERS[answer] if is_segment else None
+
+    gateway.answer = drop
+    topic = Topic(server).write(2)
+    eventually(lambda: topic.stores() != [0, 6] or any(
+        "PUT" in message for message in problems(server, FAILURE)))
+    assert topic.stores() == [0, 6] and not topic.objects(server.bucket)
+    gateway.answer = lambda _: None
+    topic.wait_for_eviction()
+    assert server.stop() == 0
+    server.start()
+    topic.check()
+
+
+def test_a_foreign_answer_to_a_read_is_no_loss(server, gateway):
+    topic = Topic(server).write(2).wait_for_eviction()
+    assert server.stop() == 0
+    gateway.answer = lambda request: (
+        ANSWERS["416"] if request.kind == "GET" and topic.id in request.path else None)
+    server.start()
+    assert topic.fetch(0).error_code == KAFKA_STORAGE_ERROR
+    wait_for_problem(server, FAILURE, "HTTP 416")
+    assert not problems(server, LOST)
+    gateway.answer = lambda _: None
+    eventually(lambda: not topic.fetch(0).error_code)
+    topic.check()
+    wait_until_solved(server, FAILURE)
+
+
+@pytest.mark.parametrize("kind, answer", [
+    *(("PUT", name) for name in ("error", "page", "empty", "etag")),
+    *(("GET", name) for name in ("error", "page", "empty", "404", "416")),
+    *(("DELETE", name) for name in ("error", "page", "empty", "404")),
+    ("LIST", "error"), ("LIST", "page"), ("LIST", "listing")])
+def test_remote_check_names_the_call_that_the_gateway_answers(binary, bucket, gateway, kind, answer):
+    gateway.answer = lambda request: ANSWERS[answer] if request.kind == kind else None
+    result = check(binary, bucket.settings | gateway.settings)
+    assert result.returncode == 1 and f"{kind} check/" in result.stdout, result.stdout
+
+
+@pytest.mark.parametrize("has_md5", [True, False], ids=["md5", "opaque"])
+def test_a_store_may_answer_a_whole_range_with_200(binary, tmp_path, object_store, gateway, has_md5):
+    agents, wholes = set(), []
+
+    def rewrite(request):
+        agents.add(request.headers["user-agent"])
+        answer = request.ask_store()
+        if "etag" in answer.headers and not has_md5:
+            answer.headers["etag"] = '"opaque-1"'
+        if answer.headers.get("content-range", "").endswith(f"/{len(answer.body)}"):
+            wholes.append(answer.headers.pop("content-range"))
+            answer.status = 200
+        return answer
+
+    gateway.answer = rewrite
+    with standalone(binary, tmp_path, object_store, gateway.settings) as server:
+        result = check(binary, server.bucket.settings | gateway.settings)
+        assert result.returncode == 0 and wholes, result.stdout
+        topic = Topic(server).write(2).wait_for_eviction()
+        assert server.stop() == 0
+        server.start()
+        topic.check()
+        assert not problems(server, FAILURE)
+    [agent] = agents
+    assert re.fullmatch(r"Cordwood/\d+\.\d+\.\d+", agent)
