@@ -70,6 +70,10 @@ def test_the_default_images_have_the_version_of_the_server():
     (TLS | {"remote.bucket": "logs"}, "needs remote.existingSecret"),
     (TLS | BUCKET | ROLE, "remote.existingSecret has no effect"),
     (TLS | BUCKET | {"remote.endpoint": "http://store"}, "must use https"),
+    (TLS | BUCKET | {"remote.encryption": "kms"}, "/remote/encryption.*'aws:kms'"),
+    (TLS | BUCKET | {"remote.encryptionKey": "alias/logs"}, "needs remote.encryption=aws:kms"),
+    (TLS | {"remote.encryption": "AES256"}, "no effect without remote.bucket"),
+    (TLS | {"extraEnv": [{"name": "CORDWOOD_DATA_DIR", "value": "/"}]}, "use settings"),
     (TLS | ROLE | {"serviceAccount.annotations": None}, "needs serviceAccount"),
     (TLS | ROLE | {"serviceAccount.existingName": "own"}, "only one of"),
     (ISSUER | NODE_PORT, "tls.ipAddresses")])
@@ -137,6 +141,14 @@ def test_the_keys_of_a_bucket_are_mounted_from_a_secret():
         "REMOTE_BUCKET": "logs", "REMOTE_ENDPOINT": "http://store:9000",
         "REMOTE_CREDENTIALS": "file", "REMOTE_CREDENTIALS_FILE": f"{folder}/credentials"}
     assert "serviceAccountName" not in spec
+
+
+def test_a_bucket_may_have_a_kms_key_and_a_proxy():
+    assert variables(TLS | BUCKET | {
+        "remote.encryption": "aws:kms", "remote.encryptionKey": "alias/logs",
+        "extraEnv": [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}],
+    }).items() >= {"REMOTE_ENCRYPTION": "aws:kms", "REMOTE_ENCRYPTION_KEY": "alias/logs",
+                   "HTTPS_PROXY": "http://proxy:3128"}.items()
 
 
 def test_a_web_identity_comes_from_a_service_account():

@@ -56,6 +56,10 @@ remote:
   endpoint: ""
   # The default is us-east-1.
   region: ""
+  # Server-side encryption: AES256, aws:kms or aws:kms:dsse. The default is that of the bucket.
+  encryption: ""
+  # The id, alias or ARN of the KMS key. The default is the store's default key.
+  encryptionKey: ""
   # file, web-identity, container or instance.
   credentials: file
   # For file: a Secret whose `key` is an AWS credentials file, or has the lines
@@ -144,6 +148,8 @@ tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+# Further variables of the servers, such as HTTPS_PROXY and NO_PROXY for the bucket.
+extraEnv: []
 # For files that settings name, such as auth.casbin.policy.
 extraVolumes: []
 extraVolumeMounts: []

@@ -12,6 +12,11 @@
 {{- include "cordwood.checkSecurity" .Values -}}
 {{- include "cordwood.checkSize" . -}}
 {{- include "cordwood.checkRemote" .Values -}}
+{{- range .Values.extraEnv -}}
+  {{- if hasPrefix "CORDWOOD_" .name -}}
+    {{- fail (printf "extraEnv must not contain %s: use settings" .name) -}}
+  {{- end -}}
+{{- end -}}
 {{- if .Values.external.enabled -}}
   {{- include "cordwood.checkExternal" .Values -}}
 {{- end -}}
@@ -42,7 +47,7 @@
 {{- if and $account.annotations $account.existingName -}}
   {{- fail "set only one of serviceAccount.annotations and serviceAccount.existingName" -}}
 {{- else if not $remote.bucket -}}
-  {{- if or $remote.endpoint $remote.region $remote.existingSecret (ne $source "file") -}}
+  {{- if or $remote.endpoint $remote.region $remote.encryption $remote.encryptionKey $remote.existingSecret (ne $source "file") -}}
     {{- fail "the values of remote have no effect without remote.bucket" -}}
   {{- end -}}
 {{- else if and (eq $source "file") (not $remote.existingSecret) -}}
@@ -51,6 +56,8 @@
   {{- fail (printf "remote.existingSecret has no effect with remote.credentials=%s" $source) -}}
 {{- else if and (eq $source "web-identity") (not (or $account.annotations $account.existingName)) -}}
   {{- fail "remote.credentials=web-identity needs serviceAccount.annotations or serviceAccount.existingName" -}}
+{{- else if and $remote.encryptionKey (not (hasPrefix "aws:kms" (toString $remote.encryption))) -}}
+  {{- fail "remote.encryptionKey needs remote.encryption=aws:kms or aws:kms:dsse" -}}
 {{- else if and (hasPrefix "http:" (toString $remote.endpoint)) (not .insecure) -}}
   {{- fail "remote.endpoint must use https, except with insecure=true" -}}
 {{- end -}}

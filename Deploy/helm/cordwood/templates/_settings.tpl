@@ -46,10 +46,13 @@ tls.grpc.client_auth: optional
 {{- end }}
 {{- end }}
 {{- if (.Values.remote).bucket }}
-{{- range $key, $value := pick .Values.remote "bucket" "endpoint" "region" "credentials" }}
+{{- range $key, $value := pick .Values.remote "bucket" "endpoint" "region" "credentials" "encryption" }}
 {{- if $value }}
 remote.{{ $key }}: {{ quote $value }}
 {{- end }}
+{{- end }}
+{{- with .Values.remote.encryptionKey }}
+remote.encryption_key: {{ quote . }}
 {{- end }}
 {{- if .Values.remote.existingSecret }}
 remote.credentials_file: /etc/cordwood/remote/credentials
