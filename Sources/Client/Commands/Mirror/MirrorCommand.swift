@@ -200,7 +200,10 @@ struct MirrorRemoveCommand: Verb {
         usage: "cordwood mirror remove [NAME] [--delete-topics [--yes]] [options]",
         discussion: examples(
             "cordwood mirror remove old", "cordwood mirror remove old --delete-topics --yes",
-            "Topics that are not promoted prevent the removal, unless they are deleted with it."))
+            """
+            Topics that are not promoted prevent the removal, unless they are deleted with it. That \
+            needs the right to delete each of them. If the removal is refused, nothing is deleted.
+            """))
 
     @OptionGroup var mirror: MirrorChoice
 
@@ -214,19 +217,33 @@ struct MirrorRemoveCommand: Verb {
     @OptionGroup var connection: ClientOptions
 
     func perform(in session: Session) async throws {
-        let name = try await connection.withClient(in: session) { client in
+        let (name, deleted) = try await connection.withClient(in: session) { client in
             let name = try await mirror.resolve(client)
-            if deleteTopics, !yes {
-                let count = try await client.listMirrors(named: name).flatMap(\.topics)
-                    .count { $0.phase == "copying" }
-                try await Confirmation.ask(
-                    "This deletes \(HumanText.noun(count, "topic")) in this cluster.", name: name,
-                    repeated: "Repeat the command with --yes.", session)
-            }
-            try await client.removeMirror(name, deletesTopics: deleteTopics)
-            return name
+            return (name, try await remove(name, with: client, in: session))
         }
+        let topics = deleted.isEmpty ? "" : ", and deleted \(HumanText.list(deleted))"
         try await MirrorCommand.report(
-            "removed \(name)", [.text("removed", name)], as: output.format, in: session)
+            "removed \(name)\(topics)",
+            [.text("removed", name), .hidden("deleted_topics", .array(deleted.map(JSON.string)))],
+            as: output.format, in: session)
+    }
+
+    /// Returns the names of the deleted topics.
+    private func remove(_ name: String, with client: CordwoodClient, in session: Session)
+        async throws -> [String]
+    {
+        guard deleteTopics, !yes else {
+            return try await client.removeMirror(name, deletesTopics: deleteTopics, confirmed: [])
+        }
+        let topics = try await client.listMirrors(named: name).flatMap(\.topics)
+            .filter { $0.phase == "copying" }.map(\.name)
+        if !topics.isEmpty {
+            try await Confirmation.ask(
+                "This deletes \(HumanText.noun(topics.count, "topic")) in this cluster, including "
+                    + "records that the source no longer has: \(HumanText.list(topics)).",
+                name: name, repeated: "Repeat the command with --yes.", session)
+        }
+        return try await client.removeMirror(
+            name, deletesTopics: !topics.isEmpty, confirmed: topics)
     }
 }

@@ -41,11 +41,17 @@ extension CordwoodClient {
         _ = try await servers.call { try await $0.cluster.resumeMirror(request, options: $1) }
     }
 
-    /// Removes a mirror, whose promoted topics stay.
-    package func removeMirror(_ name: String, deletesTopics: Bool) async throws(CordwoodError) {
+    /// Removes a mirror, whose promoted topics stay; returns the names of the deleted topics.
+    ///
+    /// - Parameter confirmed: The only topics that may be deleted; empty for no restriction.
+    package func removeMirror(
+        _ name: String, deletesTopics: Bool, confirmed: [String]
+    ) async throws(CordwoodError) -> [String] {
         var request = Cordwood_V1_RemoveMirrorRequest()
         (request.name, request.deleteTopics) = (name, deletesTopics)
-        _ = try await callPatiently { try await $0.cluster.removeMirror(request, options: $1) }
+        request.confirmedTopics = confirmed
+        return try await callPatiently { try await $0.cluster.removeMirror(request, options: $1) }
+            .deletedTopics
     }
 
     /// Imports the offsets of the groups that match patterns, or else of the mirror's groups.

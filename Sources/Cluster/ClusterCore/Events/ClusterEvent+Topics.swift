@@ -10,7 +10,11 @@ extension ClusterEvent {
             case .begin, .finish: true
             default: false
             }
-        case .mirror(let change): if case .remove = change.action { true } else { false }
+        case .mirror(let change):
+            switch change.action {
+            case .remove, .abandon: true
+            default: false
+            }
         default: false
         }
     }

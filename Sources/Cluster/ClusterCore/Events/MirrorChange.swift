@@ -16,6 +16,7 @@ internal import Bytes
 ///  135 promote  topic id, the promotion
 ///  136 seal     topic id, list of i64 floors
 ///  137 finish   topic id
+///  138 abandon  text name, list of topic ids, u64 last term of their partitions
 /// ```
 public struct MirrorChange: Sendable, Equatable {
     package enum Action: Sendable, Equatable {
@@ -23,6 +24,8 @@ public struct MirrorChange: Sendable, Equatable {
         case add(Mirror, producerIDGap: Int64)
         case setPaused(String, Bool)
         case remove(String)
+        /// Removes a mirror, and deletes the topics that it copies, which must be among those named.
+        case abandon(String, topics: [TopicID], lastTerm: UInt64)
         case create(MirroredTopic, TopicChange)
         case copy(TopicID, settings: [TopicOverride])
         case stop(TopicID, MirrorStop)
@@ -35,14 +38,14 @@ public struct MirrorChange: Sendable, Equatable {
         case finish(TopicID)
     }
 
-    static let kinds: ClosedRange<UInt8> = 128...137
+    static let kinds: ClosedRange<UInt8> = 128...138
 
     package let action: Action
 
     /// The topic that the change is about; `nil` for a whole mirror.
     var topic: TopicID? {
         switch action {
-        case .add, .setPaused, .remove: nil
+        case .add, .setPaused, .remove, .abandon: nil
         case .create(_, let change): ClusterEvent.topic(change).topics.first
         case .copy(let id, _), .stop(let id, _), .accept(let id, _), .promote(let id, _),
             .seal(let id, _), .finish(let id):
@@ -67,6 +70,11 @@ public struct MirrorChange: Sendable, Equatable {
         case .remove(let name):
             bytes.append(130)
             bytes.appendText(name)
+        case .abandon(let name, let topics, let lastTerm):
+            bytes.append(138)
+            bytes.appendText(name)
+            bytes.appendList(topics) { $1.appendID($0) }
+            bytes.appendBigEndian(lastTerm)
         case .create(let mirrored, let change):
             bytes.append(131)
             mirrored.append(to: &bytes)
@@ -105,7 +113,14 @@ extension MirrorChange {
         case 134: action = .accept(try reader.topicID(), time: try reader.integer())
         case 135: action = .promote(try reader.topicID(), try MirroredTopic.Promotion(&reader))
         case 136: action = .seal(try reader.topicID(), floors: try reader.offsets())
-        default: action = .finish(try reader.topicID())
+        case 137: action = .finish(try reader.topicID())
+        default:
+            action = .abandon(
+                try reader.text(),
+                topics: try reader.list { reader throws(ByteReader.Malformed) in
+                    try reader.topicID()
+                },
+                lastTerm: try reader.integer())
         }
     }
 }

@@ -25,6 +25,8 @@ extension ClusterState {
         case .setPaused(let name, let isPaused):
             mirrors[try place(ofMirror: name)].isPaused = isPaused
         case .remove(let name): try removeMirror(name)
+        case .abandon(let name, let ids, let lastTerm):
+            try abandonMirror(name, deleting: ids, lastTerm: lastTerm)
         case .create(let mirrored, let creation):
             guard case .create(_, let name, _, _) = creation,
                 try !mirror(mirrored.source).isPaused,
@@ -115,6 +117,47 @@ extension ClusterState {
         for place in topics.indices where topics[place].mirror?.source == name {
             topics[place].mirror = nil
         }
+    }
+
+    /// The topics that are deleted if a mirror is abandoned; throws during a promotion.
+    package func topics(abandoning name: String) throws(Fault) -> [Topic] {
+        _ = try mirror(name)
+        let copied = topics.filter { $0.mirror?.source == name && $0.isMirror }
+        guard let topic = copied.first(where: { $0.mirror?.phase != .copying }) else {
+            return copied
+        }
+        throw Fault(
+            .invalidArgument,
+            "topic \(topic.name) of mirror \(name) is being promoted; nothing was deleted",
+            hint: "Repeat the command when cordwood mirror status shows the topic as promoted.")
+    }
+
+    /// Like ``topics(abandoning:)``, but throws unless the deletion of each topic was permitted.
+    package func topics(abandoning name: String, permitted ids: [TopicID]) throws(Fault) -> [Topic]
+    {
+        let (copied, permitted) = (try topics(abandoning: name), Set(ids))
+        guard let topic = copied.first(where: { !permitted.contains($0.id) }) else { return copied }
+        throw Fault(
+            .invalidArgument,
+            "mirror \(name) has created topic \(topic.name) meanwhile; nothing was deleted",
+            hint: "Repeat the command.")
+    }
+
+    /// A topic that was promoted since the request stays, even though the event names it.
+    private mutating func abandonMirror(_ name: String, deleting ids: [TopicID], lastTerm: UInt64)
+        throws(Fault)
+    {
+        var state = self
+        for topic in try topics(abandoning: name, permitted: ids) {
+            if featureLevel >= Self.epochLevel {
+                _ = try state.decide(TopicChange.delete(id: topic.id, lastTerm: lastTerm))
+            } else {
+                // A standalone server keeps the terms of deleted topics in a file.
+                try state.deleteTopic(topic.id)
+            }
+        }
+        try state.removeMirror(name)
+        self = state
     }
 
     private mutating func add(_ stop: MirrorStop, to id: TopicID) throws(Fault) {

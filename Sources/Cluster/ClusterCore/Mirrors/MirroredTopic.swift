@@ -82,7 +82,7 @@ extension ClusterState.Topic {
         mirror.map { mirror in
             TopicMirrorSettings(
                 source: mirror.source, phase: mirror.phase,
-                followsSource: isMirror && !overrides.contains { $0.name.hasPrefix("retention.") },
+                followsSource: isMirror && !hasOwnRetention && ownPolicy?.deletes != false,
                 floors: mirror.floors, gap: mirror.promotion?.gap ?? 0)
         }
     }

@@ -57,7 +57,7 @@ public struct TopicDefaults: Sendable, Equatable {
             settings.set(policy: .delete)
             settings.disableRemoteStorage()
         }
-        settings.apply(topic.mirror?.settings.merged(set: topic.overrides) ?? topic.overrides)
+        settings.apply(topic.storedSettings)
         settings.set(mirror: topic.mirrorSettings)
         return settings
     }

@@ -36,7 +36,34 @@ package final class MirrorChanges {
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) throws(Fault) {
         try checkLevel()
-        proposals.submit(
-            { _ in actions.map(ClusterEvent.init(mirror:)) }, then: finishing(completion))
+        let decide: Proposals.Decision = { [context] state in
+            actions.flatMap { state.events(for: $0, defaults: context.topicDefaults) }
+        }
+        proposals.submit(decide, then: finishing(completion))
+    }
+
+    /// Removes a mirror and deletes the topics that it still copies, with one event.
+    ///
+    /// - Parameter ids: The topics that may be deleted; any other one prevents the removal.
+    package func abandon(
+        _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
+    ) throws(Fault) {
+        guard gate.level >= ClusterState.lastCopyLevel else {
+            throw Fault(
+                .invalidArgument,
+                "deleting topics with their mirror needs feature level \(ClusterState.lastCopyLevel), "
+                    + "and the cluster has \(gate.level)",
+                hint: "Upgrade all servers; or pause the mirror, delete its topics and remove it.")
+        }
+        let terms = DeletionTerms(context, gate)
+        terms.ask(about: try context.state.topics(abandoning: name)) { [gate, proposals] stored in
+            let decide: Proposals.Decision = { state throws(Fault) in
+                let topics = try state.topics(abandoning: name, permitted: ids)
+                try gate.mark(ClusterState.lastCopyLevel)
+                let lastTerm = try terms.prepareDeletion(of: topics, stored) ?? 0
+                return [ClusterEvent(mirror: .abandon(name, topics: ids, lastTerm: lastTerm))]
+            }
+            proposals.submit(decide, then: finishing(completion))
+        }
     }
 }

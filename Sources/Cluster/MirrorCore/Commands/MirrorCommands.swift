@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import AccessCore
-internal import ClusterCore
+package import ClusterCore
 package import ControlCore
 internal import Faults
 internal import GroupCore
@@ -156,38 +156,47 @@ package final class MirrorCommands {
         }
     }
 
-    /// Removes a mirror, whose promoted topics stay.
-    ///
-    /// - Parameter deletesTopics: Whether its other topics are deleted; otherwise they prevent the removal.
-    package func remove(
-        _ name: String, deletesTopics: Bool, then completion: @escaping Completion<Void>
-    ) {
-        let emptied = step(of: completion) { [self] (_: Void) in
+    /// Removes a mirror whose topics are all promoted.
+    package func remove(_ name: String, then completion: @escaping Completion<Void>) {
+        caughtUp(completion) { [self] () throws(Fault) in
+            try context.state.check(removing: name)
             commit([.remove(name)], then: completion)
         }
-        let paused = step(of: completion) { [context] (_: Void) in
-            forEach(
-                context.topics(of: name).filter { $0.mirror?.phase == .copying }[...], then: emptied
-            ) { topic, done in
-                context.host.control(
-                    { $0.topics.delete(topic.name, id: topic.id, then: $1) }, then: done)
-            }
-        }
-        guard !deletesTopics else { return pause(name, then: paused) }
+    }
+
+    /// Finds the topics that ``abandon(_:deleting:then:)`` would delete.
+    package func topics(
+        abandoning name: String, then completion: @escaping Completion<[ClusterState.Topic]>
+    ) {
         caughtUp(completion) { [context] () throws(Fault) in
-            try context.state.check(removing: name)
-            emptied(.success(()))
+            completion(.success(try context.state.topics(abandoning: name)))
         }
+    }
+
+    /// Removes a mirror and deletes the topics that it still copies, or changes nothing.
+    ///
+    /// - Parameter ids: The topics that may be deleted; any other one prevents the removal.
+    package func abandon(
+        _ name: String, deleting ids: [TopicID], then completion: @escaping Completion<Void>
+    ) {
+        guard !ids.isEmpty else { return remove(name, then: completion) }
+        context.host.control(
+            { node, done throws(Fault) in try node.mirrors.abandon(name, deleting: ids, then: done)
+            },
+            then: awaitingEffect(completion))
     }
 
     private func commit(
         _ actions: [MirrorChange.Action], then completion: @escaping Completion<Void>
     ) {
-        context.commit(
-            actions,
-            then: step(of: completion) { [context] _ in
-                context.host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
-            })
+        context.commit(actions, then: awaitingEffect(completion))
+    }
+
+    /// The callback of a change, which continues once the change acts on the servers.
+    private func awaitingEffect(_ completion: @escaping Completion<Void>) -> Completion<Void> {
+        step(of: completion) { [context] _ in
+            context.host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
+        }
     }
 
     /// Imports the offsets of groups now.

@@ -57,6 +57,12 @@ final class Promotion {
 
     private func wait(until deadline: Int64, then completion: @escaping Completion<Void>) {
         guard let topic = topics.first(where: \.isMirror) else {
+            guard topics.count == ids.count else {
+                let fault = Fault(
+                    .topicNotFound, "a topic was deleted before its promotion had finished",
+                    hint: "cordwood topic list shows the topics that exist.")
+                return completion(.failure(fault))
+            }
             return context.host.control({ $0.proposals.awaitEffect(then: $1) }, then: completion)
         }
         guard context.now < deadline else {

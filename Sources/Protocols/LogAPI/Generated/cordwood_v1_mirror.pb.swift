@@ -432,7 +432,12 @@ public nonisolated struct Cordwood_V1_RemoveMirrorRequest: Sendable {
   public var name: String = String()
 
   /// Whether to delete its topics that are not promoted. Otherwise they prevent the removal.
+  /// Requires delete on each of them. If the removal is refused, no topic is deleted.
   public var deleteTopics: Bool = false
+
+  /// The only topics that `delete_topics` may delete; any other one prevents the removal. Empty
+  /// means no restriction.
+  public var confirmedTopics: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -444,6 +449,9 @@ public nonisolated struct Cordwood_V1_RemoveMirrorResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  /// The topics that were deleted with it, sorted by name.
+  public var deletedTopics: [String] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1228,7 +1236,7 @@ nonisolated extension Cordwood_V1_ResumeMirrorResponse: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_RemoveMirrorRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RemoveMirrorRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}delete_topics\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}delete_topics\0\u{3}confirmed_topics\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1238,6 +1246,7 @@ nonisolated extension Cordwood_V1_RemoveMirrorRequest: SwiftProtobuf.Message, Sw
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.deleteTopics) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.confirmedTopics) }()
       default: break
       }
     }
@@ -1250,12 +1259,16 @@ nonisolated extension Cordwood_V1_RemoveMirrorRequest: SwiftProtobuf.Message, Sw
     if self.deleteTopics != false {
       try visitor.visitSingularBoolField(value: self.deleteTopics, fieldNumber: 2)
     }
+    if !self.confirmedTopics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.confirmedTopics, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_RemoveMirrorRequest, rhs: Cordwood_V1_RemoveMirrorRequest) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.deleteTopics != rhs.deleteTopics {return false}
+    if lhs.confirmedTopics != rhs.confirmedTopics {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1263,18 +1276,29 @@ nonisolated extension Cordwood_V1_RemoveMirrorRequest: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_RemoveMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RemoveMirrorResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}deleted_topics\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.deletedTopics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.deletedTopics, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_RemoveMirrorResponse, rhs: Cordwood_V1_RemoveMirrorResponse) -> Bool {
+    if lhs.deletedTopics != rhs.deletedTopics {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

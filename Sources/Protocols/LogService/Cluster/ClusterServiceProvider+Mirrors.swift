@@ -72,11 +72,17 @@ extension ClusterServiceProvider {
         request: ServerRequest<Cordwood_V1_RemoveMirrorRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_RemoveMirrorResponse> {
         try await answer {
-            let (name, deletes) = (request.message.name, request.message.deleteTopics)
-            let change = AuditChange("remove mirror \(name)" + (deletes ? ", delete topics" : ""))
-            try await broker(for: change, request.metadata, context)
-                .operateMirrors { $0.remove(name, deletesTopics: deletes, then: $1) }
-            return Cordwood_V1_RemoveMirrorResponse()
+            let (name, confirmed) = (request.message.name, request.message.confirmedTopics)
+            guard request.message.deleteTopics else {
+                try await broker(
+                    for: AuditChange("remove mirror \(name)"), request.metadata, context
+                )
+                .operateMirrors { $0.remove(name, then: $1) }
+                return Cordwood_V1_RemoveMirrorResponse()
+            }
+            let deleted = try await serviceContext.scope(of: request.metadata, context)
+                .abandonMirror(name, confirmed: confirmed.isEmpty ? nil : Set(confirmed))
+            return Cordwood_V1_RemoveMirrorResponse.with { $0.deletedTopics = deleted }
         }
     }
 

@@ -223,7 +223,7 @@ final class MirrorWorkload {
         wait("after a promotion") { [self] () throws(Convergence.Difference) in
             guard !state.mirrors.isEmpty else { return try Convergence(world).checkRest() }
             ledger.notePromotions()
-            command("remove") { $0.remove(SimulatedSource.name, deletesTopics: false, then: $1) }
+            command("remove") { $0.remove(SimulatedSource.name, then: $1) }
             throw Convergence.Difference(text: "the mirror is not removed")
         }
         ledger.checkContent()

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import RaftCore
+internal import Records
+internal import Replication
+
+/// Finds the terms of topics that are about to be deleted, so that later topics begin above them.
+struct DeletionTerms {
+    /// The terms that the replicas of each partition have reported, by server.
+    typealias Stored = [GroupID: [UInt32: Term]]
+
+    /// Milliseconds for which a deletion waits for the terms of replicas.
+    private static let patience: Int64 = 1000
+
+    private let context: ControlContext
+    private let gate: FeatureGate
+
+    init(_ context: ControlContext, _ gate: FeatureGate) {
+        (self.context, self.gate) = (context, gate)
+    }
+
+    /// Asks the replicas of the partitions without a connected leader for their terms.
+    ///
+    /// A server that has restarted since their last election has heard of no term at all.
+    func ask(about topics: [ClusterState.Topic], then resume: @escaping (Stored) -> Void) {
+        let view = context.view
+        guard view.state.featureLevel >= ClusterState.epochLevel, !topics.isEmpty else {
+            return resume([:])
+        }
+        let ids = Set(topics.map(\.id))
+        let servers = topics.flatMap { topic in
+            topic.placements.enumerated()
+                .filter { !hasConnectedLeader(GroupID(topic: topic.id, partition: $0.0)) }
+                .flatMap { $0.1.replicas.map(\.server) }
+        }
+        context.gather(
+            RemainsCall(lost: [], isFinal: false),
+            from: Set(servers).filter(view.isConnected).sorted(), atMost: Self.patience
+        ) { responses in
+            var stored: Stored = [:]
+            for (server, response) in responses {
+                for replica in response.replicas where ids.contains(replica.group.topic) {
+                    stored[replica.group, default: [:]][server] = replica.survivor.term
+                }
+            }
+            resume(stored)
+        }
+    }
+
+    /// Returns the last term for the event of a deletion; `nil` if the cluster's state keeps none.
+    ///
+    /// A standalone server records the terms in its own file instead.
+    func prepareDeletion(of topics: [ClusterState.Topic], _ stored: Stored) throws(Fault) -> UInt64?
+    {
+        let terms = topics.flatMap { topic in
+            topic.placements.indices.compactMap { number in
+                context.view.leader(of: GroupID(topic: topic.id, partition: number))?.term
+            }
+        }
+        guard context.state.featureLevel >= ClusterState.epochLevel else {
+            if !context.settings.layout.hasPeers { countDeletion(of: terms) }
+            return nil
+        }
+        try gate.mark(ClusterState.epochLevel)
+        let bounds = topics.map { max($0.initialTerm, highestTerm(of: $0, stored).rawValue) }
+        // `cluster recover` may raise a term before the event is committed.
+        return (bounds + terms.map(\.rawValue)).reduce(0, max) + Survivors.termGap
+    }
+
+    /// The highest term that a topic's partitions may have had, besides those of known leaders.
+    ///
+    /// A majority of the voters knows the term of each leader. Without their reports, a recovery may have
+    /// raised it unnoticed.
+    private func highestTerm(of topic: ClusterState.Topic, _ stored: Stored) -> Term {
+        topic.placements.enumerated().flatMap { number, placement -> [Term] in
+            let group = GroupID(topic: topic.id, partition: number)
+            let reported = stored[group] ?? [:]
+            let voters = placement.wanted.voters
+            let isKnown =
+                hasConnectedLeader(group)
+                || placement.replicas.allSatisfy { reported[$0.server] != nil }
+                || placement.isSettled && voters.count { reported[$0] != nil } > voters.count / 2
+            return reported.values + (isKnown ? [] : [TermBound.after(placement, of: topic)])
+        }.max() ?? .zero
+    }
+
+    /// A server without a replica of a group names its last leader even if that is lost.
+    private func hasConnectedLeader(_ group: GroupID) -> Bool {
+        context.view.leader(of: group)?.server.map(context.view.isConnected) == true
+    }
+
+    /// A failure does not stop the deletion, which may be the way to get room on the disk.
+    private func countDeletion(of terms: [Term]) {
+        // The deletion will be refused, and the path may lead into another directory by now.
+        guard context.failure == nil else { return }
+        for term in terms { context.deletedTerms.noteDeletion(inTerm: term) }
+        do throws(Fault) {
+            let term = context.metadataTerm
+            try context.deletedTerms.countDeletion(metadataTerm: term)
+        } catch {
+            context.log(
+                .warning,
+                "cannot record a topic deletion; restart its Kafka clients if the topic is recreated",
+                ["error": "\(error)"])
+        }
+    }
+}
