@@ -122,14 +122,14 @@ def test_a_foreign_answer_to_a_read_is_no_loss(server, gateway):
     *(("GET", name) for name in ("error", "page", "empty", "404", "416")),
     *(("DELETE", name) for name in ("error", "page", "empty", "404")),
     ("LIST", "error"), ("LIST", "page"), ("LIST", "listing")])
-def test_remote_check_names_the_call_that_the_gateway_answers(binary, bucket, gateway, kind, answer):
+def test_remote_check_names_the_call_with_a_foreign_answer(binary, bucket, gateway, kind, answer):
     gateway.answer = lambda request: ANSWERS[answer] if request.kind == kind else None
     result = check(binary, bucket.settings | gateway.settings)
     assert result.returncode == 1 and f"{kind} check/" in result.stdout, result.stdout
 
 
 @pytest.mark.parametrize("has_md5", [True, False], ids=["md5", "opaque"])
-def test_a_store_may_answer_a_whole_range_with_200(binary, tmp_path, object_store, gateway, has_md5):
+def test_a_whole_range_may_be_answered_with_200(binary, tmp_path, object_store, gateway, has_md5):
     agents, wholes = set(), []
 
     def rewrite(request):
