@@ -27,6 +27,7 @@ METHODS = {
         "GetClusterStatus", "ListServers", "SetServerMode", "RemoveServer", "MovePartition",
         "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions",
         "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir",
+        "AbortRestore", "VerifyObjects",
         "AddMirror", "ListMirrors", "PauseMirror", "ResumeMirror", "RemoveMirror", "SyncMirror",
         "PromoteTopics", "ListMirrorRules"},
     "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},

@@ -8,4 +8,5 @@
 // metadata log names the `RestorePoint`s. So the bucket needs no conditional writes.
 //
 // An `Upload` writes objects, a `WholeLog` reads records from them, and a `Sweep` deletes those
-// that nothing names. All block on a `Bucket`, and their owners run them on threads for that.
+// that nothing names. An `ArchiveInspection` finds the objects that are missing or damaged. All block
+// on a `Bucket`, and their owners run them on threads for that.

@@ -133,15 +133,25 @@ final class ArchiveHarness {
 
     /// Writes the objects of an upload, and returns the state that would commit them.
     func put(withTail: Bool = false, seed: UInt64? = nil) throws -> ArchiveState {
-        let plan = try #require(
-            log.planUpload(withTail: withTail, distrustsTail: false, now: Self.now))
+        let plan = try #require(log.planUpload(withTail: withTail, now: Self.now))
+        return try #require(try run(plan, for: .continuing, seed: seed))
+    }
+
+    /// Runs an upload to its end; `nil` if it was needless.
+    func run(_ plan: UploadPlan, for purpose: Upload.Purpose, seed: UInt64? = nil) throws
+        -> ArchiveState?
+    {
         var upload = Upload(
-            plan, of: Self.id, in: Self.cluster, term: log.term.rawValue,
+            plan, for: purpose, of: Self.id, in: Self.cluster, term: log.term.rawValue,
             seed: seed ?? log.lastIndex.rawValue, pageCount: pageCount)
-        while true {
-            try upload.step(bucket)
-            if let state = upload.result { return state }
-        }
+        while upload.progress == .running { try upload.step(bucket) }
+        guard case .done(let state) = upload.progress else { return nil }
+        return state
+    }
+
+    func inspection() throws -> ArchiveInspection {
+        ArchiveInspection(
+            of: Self.id, try #require(log.retainedArchive), in: [Self.cluster], now: Self.now)
     }
 
     func commit(_ state: ArchiveState) throws {
@@ -150,7 +160,9 @@ final class ArchiveHarness {
     }
 
     func evict() throws {
-        log.evictExpired(.init(firstNeeded: nil, retryTime: 0), now: Self.now)
+        while let end = log.expiredLocalEnd(.init(firstNeeded: nil, retryTime: 0), now: Self.now) {
+            log.evict(before: end)
+        }
         try settle()
     }
 

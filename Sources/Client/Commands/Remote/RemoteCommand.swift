@@ -18,6 +18,7 @@ struct RemoteCommand: ParsableCommand {
             "To restore a cluster from its bucket, see `cordwood cluster restore`."),
         subcommands: [
             RemoteCheckCommand.self, RemoteStatusCommand.self, RemotePointsCommand.self,
+            RemoteVerifyCommand.self,
             RemoteAdoptCommand.self, RemoteReleaseCommand.self,
         ])
 

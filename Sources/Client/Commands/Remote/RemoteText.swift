@@ -90,6 +90,9 @@ enum RemoteText {
             .init("point", .number(Int64(clamping: status.restore.point))),
             .init("built_partitions", .number(Int(status.restore.builtPartitions))),
             .init("partitions", .number(Int(status.restore.partitions))),
+            .init(
+                "obstacle",
+                status.restore.obstacle.isEmpty ? .null : .string(status.restore.obstacle)),
         ])
         return .object([
             .init("cluster", .string(status.cluster)),
@@ -106,6 +109,7 @@ enum RemoteText {
 
     static func progress(of restore: Cordwood_V1_RestoreProgress) -> String {
         "\(restore.builtPartitions) of \(HumanText.noun(Int(restore.partitions), "partition")) built"
+            + (restore.obstacle.isEmpty ? "" : "; halted: \(Listing.printable(restore.obstacle))")
     }
 
     private static func newestPoint(of status: Cordwood_V1_RemoteStatus) -> String {

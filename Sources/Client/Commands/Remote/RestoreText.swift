@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Faults
 internal import LogAPI
 
 /// Formats the plan and the outcome of a restore.
@@ -28,6 +29,9 @@ struct RestoreText {
         let topics = plan.topics.map { topic in
             let name = "\(topic.name) (\(HumanText.noun(Int(topic.partitions), "partition")))"
             let offsets = HumanText.noun(Int(topic.offsets), "offset")
+            let lost = plan.missing.filter { $0.partition.isPartition(of: topic.name) }
+                .reduce(0) { $0 &+ $1.offsets }
+            guard lost == 0 else { return "\(name): incomplete, \(lost) of \(offsets) are missing" }
             return topic.hasTimeMs
                 ? "\(name): returns with \(offsets), "
                     + (topic.timeMs > 0
@@ -38,7 +42,7 @@ struct RestoreText {
                     : "\(name): returns empty, because it was not uploaded"
         }
         return HumanText.lines(
-            [head] + topics + [
+            [head] + topics + plan.missing.map { "missing: " + Self.line(of: $0) } + [
                 plan.deletedTopics.isEmpty
                     ? nil
                     : "empty topics of this cluster that are deleted: "
@@ -48,10 +52,26 @@ struct RestoreText {
             ])
     }
 
+    private static func line(of missing: Cordwood_V1_MissingRecords) -> String {
+        "\(missing.partition), offsets from \(missing.startOffset) and before \(missing.endOffset): "
+            + Listing.printable(missing.reason)
+    }
+
+    func requireNoLoss() throws(Fault) {
+        guard let missing = plan?.missing.first else { return }
+        throw Fault(
+            .dataLoss, "the restore point lacks records of \(Self.line(of: missing))",
+            hint: "Put the objects back, restore another --point, or add --skip-missing.")
+    }
+
     /// The last lines of the command.
     var conclusion: String {
         let number = plan?.point.number ?? 0
         return switch state {
+        case .preview where plan?.missing.isEmpty == false:
+            "\nNothing was changed. Put the objects back, or choose another --point. To restore this "
+                + "point without the missing records:\n"
+                + "  cordwood cluster restore \(cluster) --point \(number) --skip-missing --yes\n"
         case .preview:
             "\nNothing was changed. To restore this point:\n"
                 + "  cordwood cluster restore \(cluster) --point \(number) --yes\n"
@@ -84,11 +104,27 @@ struct RestoreText {
                 .init("time", topic.hasTimeMs ? .string(HumanText.time(topic.timeMs)) : .null),
             ])
         }
+        let missing = (plan?.missing ?? []).map { records in
+            JSON.object([
+                .init("partition", .string(records.partition)),
+                .init("start_offset", .number(records.startOffset)),
+                .init("end_offset", .number(records.endOffset)),
+                .init("offsets", .number(records.offsets)),
+                .init("reason", .string(records.reason)),
+            ])
+        }
         return .object([
             .init("cluster", .string(cluster)), .init("state", .string(state.rawValue)),
             .init("point", plan.map { RemoteText.json(of: $0.point) } ?? .null),
-            .init("topics", .array(topics)),
+            .init("topics", .array(topics)), .init("missing", .array(missing)),
             .init("deleted_topics", .array((plan?.deletedTopics ?? []).map(JSON.string))),
         ])
+    }
+}
+
+extension String {
+    /// Whether this is the name of one of a topic's partitions.
+    fileprivate func isPartition(of topic: String) -> Bool {
+        hasPrefix(topic + "-") && UInt32(dropFirst(topic.count + 1)) != nil
     }
 }

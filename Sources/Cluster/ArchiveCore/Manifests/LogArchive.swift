@@ -4,7 +4,7 @@ package import Buckets
 internal import Bytes
 package import ClusterCore
 package import CommitLog
-internal import Records
+package import Records
 
 /// The objects of one log, as of one state; its calls block on their source.
 package struct LogArchive: Sendable {
@@ -43,6 +43,24 @@ package struct LogArchive: Sendable {
         let part = row.description(as: kind, in: log)
         return try ObjectFile(
             part.key, length: Int(row.size), footer: try source.description(part), from: source)
+    }
+
+    /// Throws unless the bucket has the objects of some offsets, and the manifest that leads to them.
+    ///
+    /// It reads the footer of each object, which ends the object and has the checksums of its blocks.
+    package func confirm(_ offsets: Range<Offset>) throws(BucketError) {
+        var next = max(offsets.lowerBound, state.start)
+        for listed in try manifest().rows
+        where next < offsets.upperBound && listed.end.offset > next {
+            for row in try rows(of: listed)
+            where next < offsets.upperBound && (row.first.offset..<row.end.offset).contains(next) {
+                _ = try open(row, as: .segment)
+                next = row.end.offset
+            }
+            guard next >= listed.end.offset else { break }
+        }
+        guard next < offsets.upperBound else { return }
+        throw BucketError(.missingObject, "the manifest lists no object with offset \(next)")
     }
 
     /// Passes each object that the state needs to `body`: the manifest, pages, segments and tails.

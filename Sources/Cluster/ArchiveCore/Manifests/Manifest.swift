@@ -39,7 +39,22 @@ package struct Manifest: ObjectDescription, Equatable {
     package var rows: [Row] = []
     package var tail: [Row] = []
 
-    package init(rows: [Row] = []) { self.rows = rows }
+    package init(rows: [Row] = [], tail: [Row] = []) { (self.rows, self.tail) = (rows, tail) }
+
+    /// The entries with retained records before a state's end that no row has.
+    ///
+    /// The index of the log start is unknown, so a hole there begins at index 1.
+    func segmentHoles(in state: ArchiveState) -> [Range<LogPosition>] {
+        let start = LogPosition(index: LogIndex(1), offset: state.start)
+        return rows.holes(from: start, to: state.end).filter {
+            max($0.lowerBound.offset, state.start) < $0.upperBound.offset
+        }
+    }
+
+    /// The entries of a state's tail that no row has.
+    func tailHoles(in state: ArchiveState) -> [Range<LogPosition>] {
+        tail.holes(from: state.end, to: state.tailEnd)
+    }
 
     /// The manifest as far as a state counts it.
     func clipped(by state: ArchiveState) -> Manifest {
@@ -117,6 +132,21 @@ extension Manifest.Row {
 }
 
 extension [Manifest.Row] {
+    /// Inserts a row, whose entries the other rows then no longer have.
+    mutating func place(_ row: Manifest.Row) {
+        let first = partitionPoint { $0.end <= row.first }
+        let places = first..<Swift.max(first, partitionPoint { $0.first < row.end })
+        var (before, after) = (self[places].first, self[places].last)
+        before?.end = row.first
+        after?.first = row.end
+        replaceSubrange(
+            places, with: [before, row, after].compactMap(\.self).filter { $0.first < $0.end })
+    }
+
+    fileprivate func holes(from start: LogPosition, to end: LogPosition) -> [Range<LogPosition>] {
+        zip([start] + map(\.end), map(\.first) + [end]).filter { $0 < $1 }.map { $0..<$1 }
+    }
+
     /// The rows with records from an offset on, up to a position; with 0, also those without records.
     func clipped(from start: Offset, to end: LogPosition) -> [Manifest.Row] {
         var rows = filter { ($0.end.offset > start || start == .zero) && $0.first < end }

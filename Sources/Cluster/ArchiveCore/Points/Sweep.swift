@@ -91,38 +91,50 @@ package struct Sweep: Sendable {
 
     /// Deletes the objects up to the lowest manifest's serial that it does not list.
     ///
-    /// The highest manifest counts too: after `cluster recover` it may descend from an older one.
+    /// The highest manifest counts too: after `cluster recover` it may descend from an older one. While
+    /// that lacks an object, or either has a hole, another object may be the last copy of some records,
+    /// and none is deleted.
     ///
-    /// - Returns: The number of deleted objects.
-    package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
+    /// - Returns: The number of deleted objects; `nil` if the log's objects are kept for that reason.
+    package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         guard let bounds = bounds[log] else { return 0 }
-        var needed: Set<UInt64> = []
-        for state in bounds.lowest == bounds.highest
-            ? [bounds.lowest] : [bounds.lowest, bounds.highest]
-        {
-            try LogArchive(of: log, state, from: UncachedSource(bucket)).forEachObject {
-                object, _ in
-                needed.insert(object.random)
-            }
+        guard let lowest = try objects(of: log, bounds.lowest, in: bucket),
+            let highest = bounds.lowest == bounds.highest
+                ? lowest : try objects(of: log, bounds.highest, in: bucket)
+        else { return nil }
+        let listing = try FolderListing(of: log, in: family, of: bucket)
+        guard highest.allSatisfy(listing.contains) else { return nil }
+        let needed = Set((lowest + highest).map(\.random))
+        let garbage = listing.newestFirst.filter { entry in
+            entry.object.serial <= bounds.lowest.manifest.serial
+                && !needed.contains(entry.object.random)
+                && clusters.contains(StoreID(rawValue: entry.object.cluster))
         }
-        return try delete(in: log, of: bucket) {
-            $0.serial <= bounds.lowest.manifest.serial && !needed.contains($0.random)
+        for entry in garbage {
+            try bucket.delete(ObjectKeys.key(of: entry.object, entry.kind, in: log))
         }
+        return garbage.count
+    }
+
+    /// The objects that a state needs; `nil` if its manifest has a hole.
+    private func objects(of log: LogID, _ state: ArchiveState, in bucket: any Bucket)
+        throws(BucketError) -> [ObjectReference]?
+    {
+        let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
+        let manifest = try archive.manifest()
+        var rows: [Manifest.Row] = []
+        for row in manifest.rows { rows += try archive.rows(of: row) }
+        guard Manifest(rows: rows).segmentHoles(in: state).isEmpty else { return nil }
+        return [state.manifest]
+            + (manifest.rows.filter(\.isPage) + rows + manifest.tail).map(\.object)
     }
 
     /// Deletes all objects of a log, and returns their number.
     package func remove(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int {
-        try delete(in: log, of: bucket) { _ in true }
-    }
-
-    private func delete(
-        in log: LogID, of bucket: any Bucket, where isGarbage: (ObjectReference) -> Bool
-    ) throws(BucketError) -> Int {
         var count = 0
         for keys in clusters.map(ObjectKeys.init) {
             try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in
-                for key in page.map(\.key)
-                where keys.object(at: key, in: log).map(isGarbage) == true {
+                for key in page.map(\.key) where keys.object(at: key, in: log) != nil {
                     try bucket.delete(key)
                     count += 1
                 }

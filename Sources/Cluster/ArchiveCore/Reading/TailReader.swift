@@ -6,6 +6,8 @@ package import CommitLog
 internal import Records
 
 /// Reads the entries of an archive from its tiered end on, for a restore; blocks.
+///
+/// Skips stand in for the entries of lost objects, up to the last object that exists.
 package struct TailReader {
     private let archive: LogArchive
     private var rows: ArraySlice<Manifest.Row>
@@ -13,17 +15,25 @@ package struct TailReader {
     private var position: LogPosition
     private var term = Term.zero
 
-    package init(_ archive: LogArchive) throws(BucketError) {
-        self.archive = archive
-        rows = try archive.manifest().tail[...]
-        position = archive.state.end
+    package init(_ inventory: ArchiveInventory, in bucket: any Bucket) {
+        archive = LogArchive(of: inventory.log, inventory.state, from: UncachedSource(bucket))
+        rows =
+            inventory.manifest.tail.filter { row in
+                !inventory.tailGaps.contains { $0.entries.contains(row.first) }
+            }[...]
+        position = inventory.state.end
     }
 
-    /// The next entries; none after the tail's end.
+    /// The next entries; none after the last object.
     package mutating func next() throws(BucketError) -> [LogEntry] {
-        while position < archive.state.tailEnd {
-            if current == nil { current = try open() }
-            guard var reader = current?.entries, let file = current?.file else { break }
+        while true {
+            guard var reader = current?.entries, let file = current?.file else {
+                guard let row = rows.popFirst() else { return [] }
+                let skips = try skips(before: row)
+                current = try open(row)
+                guard skips.isEmpty else { return skips }
+                continue
+            }
             let read = Result { () throws(LogError) in try reader.next() }
             let entries = try read.mapError(file.cause).get()
             (position, current) = (reader.position, entries.isEmpty ? nil : (reader, file))
@@ -31,14 +41,23 @@ package struct TailReader {
             term = last.term
             return entries
         }
-        return []
     }
 
-    private mutating func open() throws(BucketError) -> (SliceEntries, ObjectFile) {
-        guard let row = rows.popFirst(), row.first <= position, position < row.end else {
-            throw BucketError(
-                .missingObject, "the manifest of \(archive.log.text) lacks entry \(position.index)")
-        }
+    private mutating func skips(before row: Manifest.Row) throws(BucketError) -> [LogEntry] {
+        guard position < row.first else { return [] }
+        guard let slice = EmptySlice(over: position..<row.first, term: term) else { throw misfit }
+        position = row.first
+        return slice.entries
+    }
+
+    private var misfit: BucketError {
+        BucketError(
+            .damagedObject, "the tail of \(archive.log.text) does not continue at \(position.index)"
+        )
+    }
+
+    private func open(_ row: Manifest.Row) throws(BucketError) -> (SliceEntries, ObjectFile) {
+        guard position < row.end else { throw misfit }
         let file = try archive.open(row, as: .tail)
         let entries = SliceEntries(
             file, size: row.size, footer: file.footer, entries: position..<row.end, after: term)

@@ -12,8 +12,9 @@ internal import Records
 /// read the manifest ──▶ put segments ──▶ put the tail ──▶ put a page, if one is full ──▶ put the manifest
 /// ```
 ///
-/// Invariant: the new manifest lists only objects of the base's manifest, and objects of this upload. So
-/// an object that a committed manifest does not list, and whose serial is no higher, is garbage for good.
+/// Invariant: the new manifest lists only objects of the base's manifest, objects of this upload, and
+/// objects that fill holes of the base. So an object that a committed manifest without holes does not
+/// list, and whose serial is no higher, is garbage for good.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -21,92 +22,137 @@ package struct Upload: Sendable {
         case remote(BucketError)
     }
 
+    /// The source of the rows with which the new manifest begins.
+    package enum Purpose: Sendable {
+        /// The base's manifest; the plan's entries follow.
+        case continuing
+        /// An inspection of the base; the plan's entries replace the lost objects.
+        case mending(ArchiveInspection)
+        /// An inventory of the base; objects without records replace the lost segment objects.
+        case skipping(ArchiveInventory)
+    }
+
+    package enum Progress: Sendable, Equatable {
+        case running
+        /// The state is to be appended.
+        case done(ArchiveState)
+        /// A mending has found nothing that this disk could replace.
+        case needless
+    }
+
     /// The number of rows in a page.
     package static let pageCount = 256
 
     package let log: LogID
-    package let plan: UploadPlan
-    /// The state to append, after the last step.
-    package private(set) var result: ArchiveState?
-    private let serial: ObjectReference.Serial
-    private let cluster: StoreID
+    package let purpose: Purpose
+    package private(set) var plan: UploadPlan
+    package private(set) var progress = Progress.running
+    /// Whether a mending leaves lost entries of the disk for the next one.
+    package private(set) var isPartial = false
     private let pageCount: Int
-    private var random: SplitMix64
-    /// `nil` until the manifest of the base is read.
+    private var writer: ObjectWriter
+    /// `nil` until the rows of the base are known.
     private var manifest: Manifest?
-    private var sliceCount = 0
+    private var gaps: ArraySlice<Range<LogPosition>> = []
+    private var segments: ArraySlice<StoreSlice> = []
+    private var tail: ArraySlice<StoreSlice> = []
 
     /// An upload by the leader of a term.
     ///
     /// - Parameter seed: Different for each upload.
     package init(
-        _ plan: UploadPlan, of log: LogID, in cluster: StoreID, term: UInt64, seed: UInt64,
-        pageCount: Int = Self.pageCount
+        _ plan: UploadPlan, for purpose: Purpose = .continuing, of log: LogID, in cluster: StoreID,
+        term: UInt64, seed: UInt64, pageCount: Int = Self.pageCount
     ) {
-        (self.plan, self.log, self.cluster, self.pageCount) = (plan, log, cluster, pageCount)
+        (self.plan, self.purpose, self.log, self.pageCount) = (plan, purpose, log, pageCount)
         let last = plan.base?.manifest.serial
-        serial = .init(
+        let serial = ObjectReference.Serial(
             term: Term(term), sequence: last?.term == Term(term) ? (last?.sequence ?? 0) + 1 : 1)
-        random = SplitMix64(seed: seed)
-        manifest = plan.needsManifest ? nil : Manifest()
+        writer = ObjectWriter(
+            log: log, cluster: cluster, serial: serial, random: SplitMix64(seed: seed))
+        if case .continuing = purpose, !plan.needsManifest { begin(with: Manifest()) }
     }
 
     /// Takes the next step; blocks on the disk and on the bucket.
     package mutating func step(_ bucket: any Bucket) throws(Failure) {
-        precondition(result == nil, "a step after the last one")
+        precondition(progress == .running, "a step after the last one")
         guard var manifest else {
-            self.manifest = try continuedManifest(in: bucket)
-            return
+            return try Self.remote { () throws(BucketError) in try readBase(in: bucket) }
         }
-        let unpaged = manifest.rows.partitionPoint(where: \.isPage)
-        if sliceCount < plan.segments.count {
-            let before = manifest.rows.last?.lastTerm
-            manifest.rows.append(
-                try put(plan.segments[sliceCount], .segment, after: before, in: bucket))
-            sliceCount += 1
-        } else if case let number = sliceCount - plan.segments.count, number < plan.tail.count {
-            let before = (manifest.tail.last ?? manifest.rows.last)?.lastTerm
-            manifest.tail.append(try put(plan.tail[number], .tail, after: before, in: bucket))
-            sliceCount += 1
-        } else if manifest.rows.count - unpaged > pageCount {
-            let places = unpaged..<(unpaged + pageCount)
-            let rows = Array(manifest.rows[places])
-            let page = try put(Manifest(rows: rows), .page, in: bucket)
-            manifest.rows.replaceSubrange(places, with: [Manifest.Row(page: page, of: rows)])
+        if let slice = segments.popFirst() {
+            let term = manifest.rows.lastTerm(before: slice.first)
+            manifest.rows.place(try writer.put(slice, .segment, after: term, in: bucket))
+        } else if let slice = tail.popFirst() {
+            let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
+            manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))
         } else {
-            result = try finish(manifest, in: bucket)
+            try Self.remote { () throws(BucketError) in
+                try putDescription(of: &manifest, in: bucket)
+            }
         }
         self.manifest = manifest
     }
 
-    /// The rows of the base that stay.
-    private func continuedManifest(in bucket: any Bucket) throws(Failure) -> Manifest {
-        guard var base = plan.base else { preconditionFailure("a manifest without a state") }
-        base.start = max(base.start, plan.start)
-        var manifest = try remote { () throws(BucketError) in
-            try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest()
+    private mutating func readBase(in bucket: any Bucket) throws(BucketError) {
+        switch purpose {
+        case .continuing:
+            guard var base = plan.base else { preconditionFailure("a manifest without a state") }
+            base.start = max(base.start, plan.start)
+            begin(with: try LogArchive(of: log, base, from: UncachedSource(bucket)).manifest())
+        case .mending(let inspection):
+            let inventory = try inspection.run(bucket)
+            // A lost manifest may have listed a later tail than the objects that were found for it.
+            let replacesTail = !inventory.tailGaps.isEmpty || inventory.manifestFlaw != nil
+            isPartial = plan.narrow(
+                to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
+            if plan.segments.isEmpty, !replacesTail { progress = .needless }
+            begin(with: inventory.manifest)
+        case .skipping(let inventory):
+            gaps = inventory.segmentGaps.map(\.entries)[...]
+            begin(with: inventory.manifest)
         }
-        manifest.tail.removeAll { !plan.keepsTail || $0.end <= plan.end }
-        return manifest
     }
 
-    private mutating func finish(_ manifest: Manifest, in bucket: any Bucket) throws(Failure)
+    private mutating func begin(with base: Manifest) {
+        let kept = base.tail.filter {
+            plan.keepsTail && $0.end > plan.end && $0.first < plan.tailEnd
+        }
+        manifest = Manifest(rows: base.rows, tail: kept)
+        (segments, tail) = (plan.segments[...], plan.tail[...])
+    }
+
+    /// Puts the next object that has no records: one for a gap, a full page, or the manifest.
+    private mutating func putDescription(of manifest: inout Manifest, in bucket: any Bucket)
+        throws(BucketError)
+    {
+        let unpaged = manifest.rows.partitionPoint(where: \.isPage)
+        if let gap = gaps.popFirst() {
+            let term = manifest.rows.lastTerm(before: gap.lowerBound)
+            manifest.rows.place(try writer.putEmpty(gap, after: term, in: bucket))
+        } else if manifest.rows.count - unpaged > pageCount {
+            let places = unpaged..<(unpaged + pageCount)
+            let rows = Array(manifest.rows[places])
+            let page = try writer.put(Manifest(rows: rows), .page, in: bucket)
+            manifest.rows.replaceSubrange(places, with: [Manifest.Row(page: page, of: rows)])
+        } else {
+            progress = .done(try finish(manifest, in: bucket))
+        }
+    }
+
+    private mutating func finish(_ manifest: Manifest, in bucket: any Bucket) throws(BucketError)
         -> ArchiveState
     {
         var state = ArchiveState(
-            manifest: try put(manifest, .manifest, in: bucket), start: plan.start, end: plan.end,
-            tailEnd: plan.tailEnd)
+            manifest: try writer.put(manifest, .manifest, in: bucket), start: plan.start,
+            end: plan.end, tailEnd: plan.tailEnd)
         state.tailSize = manifest.tail.reduce(0) { $0 + $1.size }
         state.maxTimestamp = manifest.rows.map(\.maxTimestamp).max() ?? .none
         guard let first = manifest.rows.first else { return state }
-        let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
-        let rows = try remote { () throws(BucketError) in
-            do throws(BucketError) {
-                return try archive.rows(of: first)
-            } catch  where error.isLoss {
-                // Retention then takes the page as a whole, and uploads go on.
-                return [first]
-            }
+        var rows = [first]
+        do throws(BucketError) {
+            rows = try LogArchive(of: log, state, from: UncachedSource(bucket)).rows(of: first)
+        } catch  where error.isLoss {
+            // Retention then takes the page as a whole, and uploads go on.
         }
         state.prefixes = Self.prefixes(of: rows + manifest.rows.dropFirst())
         return state
@@ -128,51 +174,13 @@ package struct Upload: Sendable {
         return prefixes
     }
 
-    // MARK: Objects
-
-    private mutating func newObject(describedBy bytes: [UInt8]) throws(Failure) -> ObjectReference {
-        guard bytes.count <= ObjectReference.sizeMax else {
-            throw .remote(BucketError(.content, "an index of \(bytes.count) bytes is too large"))
-        }
-        var object = ObjectReference(
-            serial: serial, cluster: cluster.rawValue, random: random.next())
-        object.describe(bytes)
-        return object
-    }
-
-    private mutating func put(_ manifest: Manifest, _ kind: ObjectKeys.Kind, in bucket: any Bucket)
-        throws(Failure) -> ObjectReference
-    {
-        let bytes = manifest.encoded
-        let object = try newObject(describedBy: bytes)
-        let key = ObjectKeys.key(of: object, kind, in: log)
-        try remote { () throws(BucketError) in try bucket.put(key, ObjectContent(bytes)) }
-        return object
-    }
-
-    private mutating func put(
-        _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term?, in bucket: any Bucket
-    ) throws(Failure) -> Manifest.Row {
-        let verified = try Result(catching: slice.verify).mapError(Failure.local).get()
-        let footer = verified.footer.encoded
-        let object = try newObject(describedBy: footer)
-        let content = ObjectContent(size: verified.size + footer.count) {
-            sink throws(BucketError) in
-            for number in verified.footer.blockChecksums.indices {
-                let block = Result { () throws(LogError) in try verified.block(number) }
-                try sink(block.mapError { BucketError(.content, "\($0)") }.get())
-            }
-            try sink(footer)
-        }
-        let key = ObjectKeys.key(of: object, kind, in: log)
-        try remote { () throws(BucketError) in try bucket.put(key, content) }
-        return Manifest.Row(
-            object: object, size: UInt64(verified.size), first: slice.first, end: slice.end,
-            lastTerm: max(verified.lastTerm, term ?? .zero), maxTimestamp: verified.maxTimestamp,
-            newestTime: slice.newestTime)
-    }
-
-    private func remote<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
+    static func remote<Value>(_ body: () throws(BucketError) -> Value) throws(Failure) -> Value {
         try Result(catching: body).mapError(Failure.remote).get()
+    }
+}
+
+extension [Manifest.Row] {
+    fileprivate func lastTerm(before position: LogPosition) -> Term {
+        last { $0.end <= position }?.lastTerm ?? .zero
     }
 }

@@ -7,7 +7,7 @@ extension ClusterEvent {
         case .server(.giveUp), .server(.admit(_, _, silent: .some)): true
         case .remote(let change):
             switch change.action {
-            case .begin, .finish: true
+            case .begin, .finish, .abort: true
             default: false
             }
         case .mirror(let change):

@@ -11,10 +11,14 @@ internal import Bytes
 ///  114 keep         u64 number, u64 random, i64 time, i64 oldest time, u32 number of points to keep
 ///  115 dispute      -
 ///  116 adopt        u64 highest number of a point in the bucket
-///  117 begin        u32 attempt, u128 source, u64 number, u64 random, u8 1 to import the state, list of
-///                   seeds: topic id, u32 partition, u32 server, u32 assignment, u64 term, u8 0
+///  117 begin        u32 attempt, u128 source, u64 number, u64 random, u8 flags (1 imports the state,
+///                   2 skips missing objects), list of seeds:
+///                   topic id, u32 partition, u32 server, u32 assignment, u64 term, u8 0
 ///  118 built        u32 attempt, list of u32 places among the seeds
 ///  119 finish       u32 attempt, u8 0, or the state of the point as in ClusterState+Bytes
+///  120 findings     list of losses as in ArchiveLoss; list of intact logs: topic id, u32 partition
+///  126 halt         u32 attempt, text reason
+///  127 abort        u32 attempt
 /// ```
 public struct RemoteChange: Sendable, Equatable {
     package enum Action: Sendable, Equatable {
@@ -29,9 +33,14 @@ public struct RemoteChange: Sendable, Equatable {
         case begin(attempt: UInt32, Restoration)
         case built(attempt: UInt32, seeds: [UInt32])
         case finish(attempt: UInt32, imported: ClusterState?)
+        /// A restore cannot go on, since an object is missing or damaged.
+        case halt(attempt: UInt32, reason: String)
+        case abort(attempt: UInt32)
+        /// The archives of some logs were checked.
+        case findings([ArchiveLoss], intact: [LogID])
     }
 
-    static let kinds: ClosedRange<UInt8> = 112...119
+    static let kinds: ClosedRange<UInt8> = 112...127
 
     package let action: Action
 
@@ -58,6 +67,14 @@ public struct RemoteChange: Sendable, Equatable {
         case .finish(let attempt, let state):
             begin(119, attempt)
             if let state { state.append(to: &bytes) } else { bytes.append(0) }
+        case .findings(let losses, let intact):
+            bytes.append(120)
+            bytes.appendList(losses) { $0.append(to: &$1) }
+            bytes.appendList(intact) { $0.append(to: &$1) }
+        case .halt(let attempt, let reason):
+            begin(126, attempt)
+            bytes.appendText(reason)
+        case .abort(let attempt): begin(127, attempt)
         }
     }
 }
@@ -72,13 +89,19 @@ extension RemoteChange {
         case 116: action = .adopt(lastNumber: try reader.integer())
         case 117: action = .begin(attempt: try reader.integer(), try Restoration(&reader))
         case 118: action = .built(attempt: try reader.integer(), seeds: try reader.servers())
-        default:
+        case 120:
+            action = .findings(
+                try reader.list(of: ArchiveLoss.init), intact: try reader.list(of: LogID.init))
+        case 126: action = .halt(attempt: try reader.integer(), reason: try reader.text())
+        case 127: action = .abort(attempt: try reader.integer())
+        case 119:
             let (attempt, form) = (try reader.integer(UInt32.self), try reader.integer(UInt8.self))
             guard form == 0 || ClusterState.kinds.contains(form) else {
                 throw ByteReader.Malformed()
             }
             action = .finish(
                 attempt: attempt, imported: form == 0 ? nil : try ClusterState(kind: form, &reader))
+        default: throw ByteReader.Malformed()
         }
     }
 }

@@ -23,13 +23,25 @@ struct BucketReview {
     }
 
     var problems: [ClusterProblem] {
-        [restoration, dispute].compactMap(\.self) + lostObjects + failures
+        [restoration, dispute].compactMap(\.self) + LossReview(cluster: survey.cluster).problems
+            + lostObjects + failures
             + (overduePoint.map { [$0] } ?? [])
     }
 
     private var restoration: ClusterProblem? {
         guard let restoration = remote.restoration else { return nil }
         let source = restoration.source.text
+        if let obstacle = restoration.obstacle {
+            let again = restoration.importsState ? "cordwood cluster restore \(source)" : nil
+            return ClusterProblem(
+                "restore-halted", like: .noLeader,
+                "the restore from point \(restoration.point.number) of cluster \(source) has "
+                    + "halted: \(obstacle)",
+                remedy: "Put the object back and repeat the command"
+                    + (again.map { ", leave its records out with `\($0) --skip-missing --yes`" }
+                        ?? "")
+                    + ", or end the restore with `cordwood cluster restore --abort`.")
+        }
         return ClusterProblem(
             "restoring", like: .noLeader,
             "a restore from point \(restoration.point.number) of cluster \(source) is under way: "
@@ -51,20 +63,21 @@ struct BucketReview {
                 + "`cordwood remote adopt` on the cluster that goes on.")
     }
 
+    /// The objects that reads have found lost, as long as no check has recorded them.
     private var lostObjects: [ClusterProblem] {
         let found = reports.flatMap { report in
-            report.bucket.lostObjects.compactMap { object in
-                survey.cluster.topic(id: object.topic).map {
-                    (report.server, "\($0.name)-\(object.partition): \(object.reason)")
+            report.bucket.lostObjects.compactMap { object -> (UInt32, String)? in
+                let log = LogID(topic: object.topic, partition: UInt32(clamping: object.partition))
+                guard remote.loss(of: log) == nil else { return nil }
+                return survey.cluster.name(of: log).map {
+                    (report.server, "\($0): \(object.reason)")
                 }
             }
         }
         return ClusterProblem.grouped(found).map { text, servers in
-            ClusterProblem(
-                "bucket-object-lost", like: .replicasFailed,
-                "an object in the bucket is missing or damaged; \(text)",
-                remedy: "Put the object back from a version or a copy of the bucket, or give up "
-                    + "the records up to its end: cordwood topic trim TOPIC -p PARTITION --before OFFSET",
+            LossReview.problem(
+                text,
+                remedy: "Run `cordwood remote verify`, which tells whether a disk has the records.",
                 servers: servers)
         }
     }

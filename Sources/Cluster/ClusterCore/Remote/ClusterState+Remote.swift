@@ -39,6 +39,11 @@ extension ClusterState {
             try state.finish(try restoration(of: attempt), importing: imported)
             if let flaw = state.flaw { throw Fault(.invalidArgument, "cannot restore: \(flaw)") }
             self = state
+        case .halt(let attempt, let reason):
+            let earlier = try restoration(of: attempt).obstacle
+            remote.restoration?.obstacle = earlier ?? reason
+        case .abort(let attempt): abort(try restoration(of: attempt))
+        case .findings(let losses, let intact): remote.note(losses, intact: intact)
         }
     }
 
@@ -93,6 +98,19 @@ extension ClusterState {
         remote.restoration = nil
     }
 
+    /// Ends a restore, and makes the folders that it has built obsolete.
+    private mutating func abort(_ restoration: Restoration) {
+        let places = Dictionary(topics.enumerated().map { ($1.id, $0) }) { first, _ in first }
+        for seed in restoration.seeds {
+            guard let place = places[seed.log.topic],
+                seed.log.partition < topics[place].placements.count
+            else { continue }
+            topics[place].placements[Int(seed.log.partition)].pass(seed)
+        }
+        remote.aborted.add(restoration.seeds.filter { places[$0.log.topic] == nil })
+        remote.restoration = nil
+    }
+
     /// Imports a state without its servers and its internal topics.
     private mutating func take(_ source: ClusterState, of cluster: StoreID) {
         for var topic in source.topics where !TopicName.isInternal(topic.name) {
@@ -113,6 +131,13 @@ extension ClusterState {
 }
 
 extension Placement {
+    /// Keeps the replicas, under an assignment that is at least as new as a seed's.
+    fileprivate mutating func pass(_ seed: Restoration.Seed) {
+        guard seed.assignment > assignment else { return }
+        if isSettled { settled = seed.assignment }
+        (origin, assignment) = (first, seed.assignment)
+    }
+
     /// Gives up all replicas for one that was built from the bucket.
     fileprivate mutating func replace(by seed: Restoration.Seed) throws(Fault) {
         guard seed.assignment > assignment else {

@@ -12,6 +12,10 @@ package struct LogID: Sendable, Hashable, Comparable {
         self.partition = partition
     }
 
+    /// The log of a standalone server's consumer groups, which belongs to no topic.
+    package static let standaloneGroups = LogID(
+        topic: TopicID(high: 0x636f_7264_6772_7073, low: 0), partition: 0)
+
     /// `TOPIC_ID-NUMBER`.
     package var text: String { "\(topic.text)-\(partition)" }
 

@@ -48,6 +48,9 @@ package struct RemoteState: Sendable, Equatable {
     /// The number of restores that were begun.
     package internal(set) var attemptCount: UInt32 = 0
     package internal(set) var restoration: Restoration?
+    /// The logs with missing or damaged objects, ascending.
+    package internal(set) var losses: [ArchiveLoss] = []
+    package internal(set) var aborted = AbortedRestore()
 
     init() {}
 
@@ -63,6 +66,8 @@ package struct RemoteState: Sendable, Equatable {
 
     /// Reads: u8 1 and u64 token, or 0; u64 last number; list of points; u8 flags (1 disputed, 2 owns
     /// its ancestors, 4 restoring); list of ancestors; u32 attempts; any restoration.
+    ///
+    /// With flag 8 a list of losses follows, and with flag 16 the leftovers of aborted restores.
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         token = try reader.integer(UInt8.self) == 0 ? nil : try reader.integer()
         lastNumber = try reader.integer()
@@ -72,6 +77,8 @@ package struct RemoteState: Sendable, Equatable {
         ancestors = try reader.list { reader throws(ByteReader.Malformed) in try reader.storeID() }
         attemptCount = try reader.integer()
         restoration = flags & 4 == 0 ? nil : try Restoration(&reader)
+        if flags & 8 != 0 { note(try reader.list(of: ArchiveLoss.init), intact: []) }
+        if flags & 16 != 0 { aborted = try AbortedRestore(&reader) }
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -79,9 +86,14 @@ package struct RemoteState: Sendable, Equatable {
         if let token { bytes.appendBigEndian(token) }
         bytes.appendBigEndian(lastNumber)
         bytes.appendList(points) { $0.append(to: &$1) }
-        bytes.append((isDisputed ? 1 : 0) | (ownsAncestors ? 2 : 0) | (restoration == nil ? 0 : 4))
+        let flags = [
+            isDisputed, ownsAncestors, restoration != nil, !losses.isEmpty, !aborted.topics.isEmpty,
+        ]
+        bytes.append(flags.enumerated().reduce(0) { $0 | ($1.element ? 1 << $1.offset : 0) })
         bytes.appendList(ancestors) { $1.appendBigEndian($0.rawValue) }
         bytes.appendBigEndian(attemptCount)
         restoration?.append(to: &bytes)
+        if !losses.isEmpty { bytes.appendList(losses) { $0.append(to: &$1) } }
+        if !aborted.topics.isEmpty { aborted.append(to: &bytes) }
     }
 }

@@ -28,6 +28,10 @@ package struct Restoration: Sendable, Equatable {
     /// Whether the point's topics, users and schemas are imported; otherwise the partitions exist.
     package var importsState: Bool
     package var seeds: [Seed]
+    /// Whether the records of missing and damaged objects are left out; otherwise they halt the restore.
+    package var skipsMissing = false
+    /// The reason why the restore has halted, and waits for an operator.
+    package internal(set) var obstacle: String?
 
     package init(source: StoreID, point: PointName, importsState: Bool, seeds: [Seed]) {
         self.source = source
@@ -40,7 +44,10 @@ package struct Restoration: Sendable, Equatable {
 
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         (source, point) = (try reader.storeID(), try PointName(&reader))
-        importsState = try reader.flag()
+        let flags = try reader.integer(UInt8.self)
+        guard flags < 8 else { throw ByteReader.Malformed() }
+        (importsState, skipsMissing) = (flags & 1 != 0, flags & 2 != 0)
+        obstacle = flags & 4 == 0 ? nil : try reader.text()
         seeds = try reader.list { reader throws(ByteReader.Malformed) in
             var seed = Seed(
                 log: try LogID(&reader), server: try reader.integer(),
@@ -56,7 +63,8 @@ package struct Restoration: Sendable, Equatable {
     func append(to bytes: inout [UInt8]) {
         bytes.appendBigEndian(source.rawValue)
         point.append(to: &bytes)
-        bytes.append(importsState ? 1 : 0)
+        bytes.append((importsState ? 1 : 0) | (skipsMissing ? 2 : 0) | (obstacle == nil ? 0 : 4))
+        if let obstacle { bytes.appendText(obstacle) }
         bytes.appendList(seeds) { seed, bytes in
             seed.log.append(to: &bytes)
             bytes.appendBigEndian(seed.server)

@@ -40,6 +40,7 @@ package final class ControlNode {
     package let producerIDs: ProducerIDs
     package let proposals: Proposals
     package let remote: RemoteChanges
+    package let verifier: ArchiveVerifier
     package let mirrors: MirrorChanges
 
     private let context: ControlContext
@@ -54,6 +55,7 @@ package final class ControlNode {
     private let relay: LeaderRelay
     private let bucket: BucketWatch
     private let rounds: PointRounds
+    private let audit: ArchiveAudit
     private let restorer: Restorer
     private var handlers = PeerHandlers()
 
@@ -96,8 +98,11 @@ package final class ControlNode {
         entry = ClusterEntry(context, proposals, gate)
         bucket = BucketWatch(context, proposals, metadata, gate)
         rounds = PointRounds(context, proposals, metadata, bucket)
-        restorer = Restorer(context, proposals, metadata, bucket, reconciler)
-        remote = RemoteChanges(context, proposals, bucket)
+        let checks = ArchiveChecks(context, proposals, gate)
+        audit = ArchiveAudit(context, metadata, bucket, checks)
+        verifier = ArchiveVerifier(context, bucket, checks)
+        restorer = Restorer(context, proposals, metadata, bucket, reconciler, gate)
+        remote = RemoteChanges(context, proposals, bucket, gate)
         mirrors = MirrorChanges(context, proposals, gate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)
@@ -115,6 +120,7 @@ package final class ControlNode {
         rebuilds.register(in: &handlers)
         relay.register(in: &handlers)
         rounds.register(in: &handlers)
+        checks.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
 
         if let failure = metadata.apply(snapshot).failure { throw failure }
@@ -173,6 +179,7 @@ package final class ControlNode {
         reconciler.follow(events)
         throttles.follow()
         bucket.follow()
+        audit.follow()
         restorer.keepUp()
     }
 
@@ -189,6 +196,7 @@ package final class ControlNode {
         case .expired(let records): retention.submit(records)
         case .planned(let pass): retention.submit(pass)
         case .unsound(let replicas): rebuilds.submit(replicas)
+        case .suspectArchives(let archives): audit.submit(archives)
         case .transferEnded(let group): leaders.noteEnd(ofTransferOf: group)
         case .failed(let fault): context.failure = fault
         case .leader, .elected, .inSync, .controllers, .diskIsFull, .capacity:
@@ -287,6 +295,7 @@ package final class ControlNode {
         entry.keepUp()
         bucket.keepUp()
         rounds.keepUp()
+        audit.keepUp()
         restorer.keepUp()
     }
 }

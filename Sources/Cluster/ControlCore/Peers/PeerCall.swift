@@ -38,6 +38,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case mirrorRefresh = 31
     case importOffsets = 32
     case endImports = 33
+    case archiveStates = 34
 }
 
 /// The request or the response of a call between servers.

@@ -14,7 +14,7 @@ internal import Replication
 final class BucketWatch {
     /// The kinds of work that can fail.
     enum Work: CaseIterable {
-        case identity, point, sweep, restore
+        case identity, point, sweep, audit, restore
     }
 
     /// Milliseconds between two attempts to write or read the identity.

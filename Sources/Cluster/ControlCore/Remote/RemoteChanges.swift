@@ -17,9 +17,12 @@ package final class RemoteChanges {
     private let context: ControlContext
     private let proposals: Proposals
     private let watch: BucketWatch
+    private let gate: FeatureGate
 
-    init(_ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch) {
-        (self.context, self.proposals, self.watch) = (context, proposals, watch)
+    init(
+        _ context: ControlContext, _ proposals: Proposals, _ watch: BucketWatch, _ gate: FeatureGate
+    ) {
+        (self.context, self.proposals, self.watch, self.gate) = (context, proposals, watch, gate)
     }
 
     /// Lists the points of one cluster in the bucket, or of all.
@@ -107,37 +110,88 @@ package final class RemoteChanges {
     /// Says what a point brings back, and begins to restore it if that is confirmed.
     ///
     /// The state's ``ClusterCore/RemoteState/restoration`` shows the progress.
-    ///
-    /// - Parameter number: The point; `nil` for the newest.
     package func restore(
-        _ cluster: StoreID, point number: UInt64?, isConfirmed: Bool,
-        then completion: @escaping Completion<RestorePlan>
-    ) throws(Fault) {
+        _ request: RestoreRequest, then completion: @escaping Completion<RestorePlan>
+    )
+        throws(Fault)
+    {
         try context.settings.layout.requireCluster()
         try watch.requireVerified()
-        guard cluster != context.clusterID else {
+        guard request.cluster != context.clusterID else {
             throw Fault(
-                .invalidArgument, "\(cluster.text) is this cluster; only a new one can restore it")
+                .invalidArgument,
+                "\(request.cluster.text) is this cluster; only a new one can restore it")
         }
-        let heir = isConfirmed ? context.clusterID : nil
-        let read = step(of: completion) { [self] (source: RestoreSource) in
-            let plan = RestorePlan(source, replacing: context.state)
-            guard isConfirmed else { return completion(.success(plan)) }
-            proposals.submit({ state throws(Fault) in try self.begin(source, in: state) }) {
-                completion($0.map { _ in plan })
-            }
-        }
-        let checked = step(of: completion) { [context] (_: Void) in
-            let pending = context.state.remote.restoration.flatMap {
-                $0.source == cluster ? $0.point : nil
-            }
-            let number = number ?? pending?.number
-            context.run(
-                { bucket throws(Fault) in try Self.read(number, of: cluster, as: heir, in: bucket)
-                }, then: read)
+        if request.skipsMissing {
+            try gate.require(
+                ClusterState.lastCopyLevel, for: "skipping missing objects", else: .invalidArgument)
         }
         proposals.catchUp(
-            then: step(of: completion) { [self] () throws(Fault) in try checkIsNew(then: checked) })
+            then: step(of: completion) { [self] () throws(Fault) in
+                try checkIsNew(
+                    then: step(of: completion) { [self] in plan(request, then: completion) })
+            })
+    }
+
+    /// Ends the restore that is under way; continues with whether there was one.
+    package func abortRestore(then completion: @escaping Completion<Bool>) throws(Fault) {
+        try gate.require(
+            ClusterState.lastCopyLevel, for: "aborting a restore", else: .invalidArgument)
+        proposals.catchUp(
+            then: step(of: completion) { [self] in
+                let remote = context.state.remote
+                let abort = ClusterEvent(.abort(attempt: remote.attemptCount))
+                proposals.submit(
+                    { _ in remote.restoration == nil ? [] : [abort] },
+                    then: step(of: completion) { [self] _ in
+                        leaveFolders { completion($0.map { remote.restoration != nil }) }
+                    })
+            })
+    }
+
+    /// Removes this cluster's markers from the folders that it does not need, so that their sweeps go on.
+    private func leaveFolders(then completion: @escaping Completion<Void>) {
+        guard watch.isVerified else { return completion(.success(())) }
+        let heir = context.clusterID
+        let needed = context.state.remote.ancestors + [heir]
+        context.inBucket(
+            { bucket throws(BucketError) in
+                for cluster in try ClusterFolder.clusters(in: bucket)
+                where !needed.contains(cluster) {
+                    let folder = ClusterFolder(of: cluster, in: bucket)
+                    if try folder.heirs().contains(heir) { try folder.remove(heir: heir) }
+                }
+            }, then: completion)
+    }
+
+    /// Reads the point and checks some of its logs; a restore checks each log again when it builds it.
+    private func plan(_ request: RestoreRequest, then completion: @escaping Completion<RestorePlan>)
+    {
+        let (state, now, heir) = (context.state, context.now.wall, context.clusterID)
+        let pending = state.remote.restoration.flatMap {
+            $0.source == request.cluster ? $0.point : nil
+        }
+        context.run(
+            { bucket throws(Fault) -> (RestoreSource, RestorePlan) in
+                let source = try Self.read(
+                    request.point ?? pending?.number, of: request.cluster, in: bucket)
+                var plan = RestorePlan(source, replacing: state)
+                try onBucket { () throws(BucketError) in
+                    try plan.check(source, from: request.checkStart, in: bucket, now: now)
+                }
+                guard request.isConfirmed else { return (source, plan) }
+                if !request.skipsMissing { try plan.requireNoLoss() }
+                try onBucket { () throws(BucketError) in
+                    try Self.mark(source, for: heir, in: bucket)
+                }
+                return (source, plan)
+            },
+            then: step(of: completion) { [self] source, plan in
+                guard request.isConfirmed else { return completion(.success(plan)) }
+                proposals.submit(
+                    { state throws(Fault) in try self.begin(source, request, in: state) },
+                    then: { completion($0.map { _ in plan }) })
+            })
     }
 
     /// Continues if no topic of a user has had a record.
@@ -164,10 +218,9 @@ package final class RemoteChanges {
         }
     }
 
-    /// Reads a point, after marking its objects as used by an heir.
-    private static func read(
-        _ number: UInt64?, of cluster: StoreID, as heir: StoreID?, in bucket: any Bucket
-    ) throws(Fault) -> RestoreSource {
+    private static func read(_ number: UInt64?, of cluster: StoreID, in bucket: any Bucket)
+        throws(Fault) -> RestoreSource
+    {
         let folder = ClusterFolder(of: cluster, in: bucket)
         let names = try onBucket { () throws(BucketError) in try folder.points() }
         guard let name = names.last(where: { $0.number == number ?? $0.number }) else {
@@ -177,18 +230,26 @@ package final class RemoteChanges {
                 hint: "cordwood remote points lists them.")
         }
         return try onBucket { () throws(BucketError) in
-            if let heir { try folder.add(heir: heir) }
-            let point = try RestorePoint(name, of: cluster, in: bucket)
-            guard let heir else { return RestoreSource(point) }
-            for ancestor in point.state.remote.ancestors {
-                try ClusterFolder(of: ancestor, in: bucket).add(heir: heir)
-            }
-            return RestoreSource(point)
+            RestoreSource(try RestorePoint(name, of: cluster, in: bucket))
         }
     }
 
+    /// Marks a point's objects as used by an heir.
+    ///
+    /// A sweep deletes a point before it looks for heirs. So one that has missed the markers has deleted
+    /// the point by now, or keeps its objects.
+    private static func mark(_ source: RestoreSource, for heir: StoreID, in bucket: any Bucket)
+        throws(BucketError)
+    {
+        for cluster in source.clusters.reversed() {
+            try ClusterFolder(of: cluster, in: bucket).add(heir: heir)
+        }
+        _ = try RestorePoint.header(source.point.name, of: source.point.cluster, in: bucket)
+    }
+
     /// The event that spreads the point's partitions over the connected servers; none to go on as before.
-    private func begin(_ source: RestoreSource, in state: ClusterState) throws(Fault)
+    private func begin(_ source: RestoreSource, _ request: RestoreRequest, in state: ClusterState)
+        throws(Fault)
         -> [ClusterEvent]
     {
         let servers = context.view.loads.filter { $0.mode == .open && !$0.isSilent }.map(\.number)
@@ -196,7 +257,8 @@ package final class RemoteChanges {
             throw Fault(.unreachable, "the new cluster is not ready yet")
         }
         if let pending = state.remote.restoration, pending.source == source.point.cluster,
-            pending.point == source.point.name,
+            pending.point == source.point.name, pending.obstacle == nil,
+            pending.skipsMissing || !request.skipsMissing,
             pending.seeds.allSatisfy({ servers.contains($0.server) })
         {
             return []
@@ -216,9 +278,13 @@ package final class RemoteChanges {
                         attempt: attempt))
             }
         }
-        let restoration = Restoration(
+        var restoration = Restoration(
             source: source.point.cluster, point: source.point.name, importsState: true, seeds: seeds
         )
-        return [ClusterEvent(.begin(attempt: attempt, restoration))]
+        restoration.skipsMissing = request.skipsMissing
+        let endsEarlier =
+            state.remote.restoration != nil && gate.level >= ClusterState.lastCopyLevel
+        return (endsEarlier ? [ClusterEvent(.abort(attempt: attempt - 1))] : [])
+            + [ClusterEvent(.begin(attempt: attempt, restoration))]
     }
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArchiveCore
+internal import Buckets
 package import ClusterCore
+internal import CommitLog
+internal import Faults
 internal import Records
 
 /// The content of a restore point, as an operator sees it before the restore.
@@ -18,11 +21,28 @@ package struct RestorePlan: Sendable, Equatable {
         package var time: Int64?
     }
 
+    /// Records of one log whose objects are missing or damaged.
+    package struct Loss: Sendable, Equatable {
+        /// The partition, for people.
+        package var log: String
+        /// From the first to the last lost record.
+        package var offsets: Range<Int64>
+        package var offsetCount: Int64
+        package var reason: String
+    }
+
+    /// The most logs that one request checks.
+    private static let checksMax = 64
+
     package var cluster: StoreID
     package var point: RemoteState.Point
     package var topics: [Topic]
     /// The empty topics of the new cluster, which the restore deletes.
     package var deletedTopics: [String]
+    /// The losses of the logs that were checked.
+    package var losses: [Loss] = []
+    /// The place from which a further request checks logs; `nil` after the last one.
+    package var nextCheck: Int?
 
     init(_ source: RestoreSource, replacing state: ClusterState) {
         (cluster, point) = (source.point.cluster, source.point.summary)
@@ -38,6 +58,36 @@ package struct RestorePlan: Sendable, Equatable {
             for row in rows { topic.offsetCount &+= row.end.rawValue - row.start.rawValue }
             return topic
         }
+    }
+
+    /// Checks the objects of some logs; blocks.
+    mutating func check(
+        _ source: RestoreSource, from start: Int, in bucket: any Bucket, now: Timestamp
+    )
+        throws(BucketError)
+    {
+        let rows = source.archivedRows.dropFirst(max(0, start))
+        nextCheck = rows.count > Self.checksMax ? rows.startIndex + Self.checksMax : nil
+        for row in rows.prefix(Self.checksMax) {
+            guard let inventory = try source.inspection(of: row, now: now)?.run(bucket),
+                let loss = source.loss(in: inventory), !losses.contains(loss)
+            else { continue }
+            losses.append(loss)
+        }
+    }
+
+    func requireNoLoss() throws(Fault) {
+        guard let loss = losses.first else { return }
+        throw Fault(
+            .dataLoss, "the restore point is incomplete: \(loss.text)",
+            hint: "Put the object back, restore another point, or leave the records out with "
+                + "--skip-missing.")
+    }
+}
+
+extension RestorePlan.Loss {
+    var text: String {
+        "\(log) lacks offsets from \(offsets.lowerBound) and before \(offsets.upperBound): \(reason)"
     }
 }
 

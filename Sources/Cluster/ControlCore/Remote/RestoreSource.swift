@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArchiveCore
+internal import Buckets
 internal import ClusterCore
 internal import CommitLog
+internal import Faults
 internal import HostCore
 internal import RaftCore
 internal import Records
@@ -22,6 +24,54 @@ struct RestoreSource: Sendable {
     init(_ point: RestorePoint) {
         self.point = point
         rows = Dictionary(point.rows.map { ($0.log, $0) }) { _, later in later }
+    }
+
+    /// The clusters in whose folders the point has objects, its own last.
+    var clusters: [StoreID] { point.state.remote.ancestors + [point.cluster] }
+
+    /// The rows that have objects, each once.
+    var archivedRows: [PointRow] {
+        let offsets = point.offsets.filter { $0.state != rows[$0.log]?.state }
+        return (offsets + point.transactions + point.partitions).filter { $0.state != nil }
+    }
+
+    /// `nil` for a row without an archive.
+    func inspection(of row: PointRow, now: Timestamp) -> ArchiveInspection? {
+        guard var state = row.state else { return nil }
+        state.start = max(state.start, row.start)
+        return ArchiveInspection(of: row.log, state, in: clusters, now: now)
+    }
+
+    /// The records that an inventory lacks; `nil` if it has all.
+    func loss(in inventory: ArchiveInventory) -> RestorePlan.Loss? {
+        let gaps = inventory.gaps.filter {
+            $0.offsets.upperBound > max($0.offsets.lowerBound, inventory.state.start)
+        }
+        guard let first = gaps.first, let last = gaps.last else { return nil }
+        let starts = gaps.map { max($0.offsets.lowerBound, inventory.state.start).rawValue }
+        return RestorePlan.Loss(
+            log: point.state.name(of: inventory.log) ?? inventory.log.text,
+            offsets: starts[0]..<max(starts[0], last.offsets.upperBound.rawValue),
+            offsetCount: zip(starts, gaps).reduce(0) {
+                $0 &+ $1.1.offsets.upperBound.rawValue - $1.0
+            },
+            reason: first.reason)
+    }
+
+    /// The objects from which a row is restored; blocks.
+    ///
+    /// - Throws: ``Faults/ErrorCode/dataLoss`` if records are missing, unless they are to be skipped.
+    func inventory(of row: PointRow, skipsMissing: Bool, in bucket: any Bucket, now: Timestamp)
+        throws(Fault) -> ArchiveInventory?
+    {
+        guard var inspection = inspection(of: row, now: now), let state = row.state else {
+            return nil
+        }
+        // Damage that showed only while the tail is replayed could not be skipped any more.
+        if skipsMissing { inspection.reading = .init(from: state.end.offset) }
+        let inventory = try onBucket { () throws(BucketError) in try inspection.run(bucket) }
+        if !skipsMissing, let loss = loss(in: inventory) { throw Fault(.dataLoss, loss.text) }
+        return inventory
     }
 
     /// Whether a sweep may have deleted objects of a replica's latest manifest.

@@ -22,22 +22,20 @@ struct RestoredFacts {
     /// The size from which a batch is complete, in bytes.
     private static let batchSize = 256 << 10
 
-    private let partition: Int
-    private let source: RestoreSource
-    private let bucket: any Bucket
-
-    init(of partition: Int, from source: RestoreSource, in bucket: any Bucket) {
-        (self.partition, self.source, self.bucket) = (partition, source, bucket)
-    }
+    let partition: Int
+    let source: RestoreSource
+    let skipsMissing: Bool
+    let bucket: any Bucket
 
     /// Reads the facts, and passes them on in batches; blocks.
     func forEachBatch(at now: Timestamp, _ body: (BatchBuffer) throws(Fault) -> Void) throws(Fault)
     {
         var facts: [Fact] = []
-        for (key, value) in try replay(source.point.offsets) {
+        for (key, value) in try replay(source.point.offsets, at: now) {
             if let record = try restored(key, value) { facts.append((record.key, record.value)) }
         }
-        for (key, value) in try replay(source.point.transactions) where try isEnding(key, value) {
+        for (key, value) in try replay(source.point.transactions, at: now)
+        where try isEnding(key, value) {
             facts.append((key, value))
         }
         var (builder, size) = (BatchBuilder(), 0)
@@ -51,12 +49,16 @@ struct RestoredFacts {
     }
 
     /// The facts that hold at the end of the partition's log, or of a standalone server's, by key.
-    private func replay(_ rows: [PointRow]) throws(Fault) -> [(key: [UInt8], value: [UInt8])] {
+    private func replay(_ rows: [PointRow], at now: Timestamp) throws(Fault) -> [(
+        key: [UInt8], value: [UInt8]
+    )] {
         var facts: [[UInt8]: [UInt8]] = [:]
         for row in rows where row.log.topic != GroupsTopic.id || row.log.partition == partition {
-            guard let state = row.state else { continue }
-            let archive = LogArchive(of: row.log, state, from: UncachedSource(bucket))
-            var tail = try onBucket { () throws(BucketError) in try TailReader(archive) }
+            guard
+                let inventory = try source.inventory(
+                    of: row, skipsMissing: skipsMissing, in: bucket, now: now)
+            else { continue }
+            var tail = TailReader(inventory, in: bucket)
             while case let entries = try onBucket({ () throws(BucketError) in try tail.next() }),
                 !entries.isEmpty
             {

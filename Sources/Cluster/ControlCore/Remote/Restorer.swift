@@ -11,7 +11,8 @@ internal import Replication
 /// Carries out the restoration of the committed state: each server builds its seeds, and the controller
 /// then puts them all in place with one event.
 ///
-/// A server that restarts goes on where the state says, and keeps the folders that it has built.
+/// A server that restarts goes on where the state says, and keeps the folders that it has built. A
+/// missing or damaged object halts the restore on all servers, until an operator repeats or aborts it.
 final class Restorer {
     /// Milliseconds for which seeds are built before the progress is recorded.
     private static let reportInterval: Int64 = 1000
@@ -23,15 +24,16 @@ final class Restorer {
     private let metadata: MetadataLog
     private let watch: BucketWatch
     private let reconciler: ReplicaReconciler
+    private let gate: FeatureGate
     /// The time of the next step; `.max` while one runs.
     private var nextStep = Int64.min
     private var source: RestoreSource?
 
     init(
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
-        _ watch: BucketWatch, _ reconciler: ReplicaReconciler
+        _ watch: BucketWatch, _ reconciler: ReplicaReconciler, _ gate: FeatureGate
     ) {
-        self.reconciler = reconciler
+        (self.reconciler, self.gate) = (reconciler, gate)
         (self.context, self.proposals, self.metadata, self.watch) = (
             context, proposals, metadata, watch
         )
@@ -40,7 +42,7 @@ final class Restorer {
     /// Takes the next step of a restoration, if this server has one.
     func keepUp() {
         let attempt = context.state.remote.attemptCount
-        guard let restoration = context.state.remote.restoration else {
+        guard let restoration = context.state.remote.restoration, restoration.obstacle == nil else {
             source = nil
             return watch.note(nil, of: .restore)
         }
@@ -53,15 +55,7 @@ final class Restorer {
             return
         }
         nextStep = .max
-        let finish: Completion<Void> = { [self] result in
-            watch.note(result, of: .restore)
-            guard case .success = result else {
-                nextStep = context.now.milliseconds + Self.pause
-                return
-            }
-            nextStep = .min
-            keepUp()
-        }
+        let finish: Completion<Void> = { [self] in end(attempt, $0) }
         let loaded = step(of: finish) { [self] (source: RestoreSource) in
             self.source = source
             guard finishes else {
@@ -87,6 +81,23 @@ final class Restorer {
             then: loaded)
     }
 
+    /// Goes on after a step: at once, after a pause, or not at all if another attempt would fail too.
+    private func end(_ attempt: UInt32, _ result: Result<Void, Fault>) {
+        guard case .failure(let fault) = result else {
+            watch.note(nil, of: .restore)
+            nextStep = .min
+            return keepUp()
+        }
+        nextStep = context.now.milliseconds + Self.pause
+        guard [.dataLoss, .unsupportedFormat].contains(fault.code),
+            gate.level >= ClusterState.lastCopyLevel
+        else { return watch.note(result, of: .restore) }
+        context.log(.error, "the restore halts", ["reason": fault.message])
+        let halt = ClusterEvent(.halt(attempt: attempt, reason: String(fault.message.prefix(1000))))
+        // After a failure the next attempt proposes it again.
+        proposals.submit({ _ in [halt] }, then: { _ in })
+    }
+
     /// Builds some of the seeds at these places, and records that.
     private func build(
         _ places: ArraySlice<Int>, of restoration: Restoration, _ attempt: UInt32,
@@ -100,6 +111,7 @@ final class Restorer {
         }
         let builder = SeedBuilder(
             seed: restoration.seeds[place], source: source, filtersGroups: restoration.importsState,
+            skipsMissing: restoration.skipsMissing, cluster: context.clusterID,
             identity: context.settings.identity, directory: context.directory,
             now: context.now.wall,
             random: context.random.next())

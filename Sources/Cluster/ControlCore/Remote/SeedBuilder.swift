@@ -18,11 +18,15 @@ internal import Replication
 /// ```
 ///
 /// Entries keep their indexes, so the log continues the point's manifest and nothing is uploaded again.
+/// Only after a loss of objects the builder writes a new manifest, in which their offsets have no records.
 struct SeedBuilder: Sendable {
     let seed: Restoration.Seed
     let source: RestoreSource
     /// Whether a log of consumer groups gets only the facts that hold in a new cluster.
     let filtersGroups: Bool
+    let skipsMissing: Bool
+    /// The cluster whose folder takes a new manifest.
+    let cluster: StoreID
     let identity: NodeIdentity
     let directory: DataDirectory
     let now: Timestamp
@@ -49,14 +53,19 @@ struct SeedBuilder: Sendable {
                     on: directory.fileSystem, settings: settings, now: now, seed: random)
             }
             if filtersGroups, seed.log.topic == GroupsTopic.id {
-                let facts = RestoredFacts(of: Int(seed.log.partition), from: source, in: bucket)
+                let facts = RestoredFacts(
+                    partition: Int(seed.log.partition), source: source, skipsMissing: skipsMissing,
+                    bucket: bucket)
                 try beginTerm(of: log)
                 try facts.forEachBatch(at: now) { batch throws(Fault) in
                     if let error = log.append([batch], now: now).failure { throw fault(error) }
                 }
-            } else if let row = source.rows[seed.log], var state = row.state {
-                state.start = max(state.start, row.start)
-                try replay(LogArchive(of: seed.log, state, from: UncachedSource(bucket)), into: log)
+            } else if let row = source.rows[seed.log],
+                let inventory = try source.inventory(
+                    of: row, skipsMissing: skipsMissing, in: bucket, now: now)
+            {
+                try replay(inventory, from: bucket, into: log)
+                try continueArchive(inventory, in: bucket, of: log)
             } else {
                 try beginTerm(of: log)
             }
@@ -77,10 +86,12 @@ struct SeedBuilder: Sendable {
         return settings
     }
 
-    private func replay(_ archive: LogArchive, into log: Log) throws(Fault) {
-        var tail = try onBucket { () throws(BucketError) in try TailReader(archive) }
+    private func replay(_ inventory: ArchiveInventory, from bucket: any Bucket, into log: Log)
+        throws(Fault)
+    {
+        var tail = TailReader(inventory, in: bucket)
         var entries = try onBucket { () throws(BucketError) in try tail.next() }
-        let (state, end) = (archive.state, archive.state.end)
+        let (state, end) = (inventory.state, inventory.state.end)
         if end.index > LogIndex(1) {
             // No replica compares the term before the first entry with that of the lost cluster.
             try onLog { () throws(LogError) in
@@ -104,15 +115,52 @@ struct SeedBuilder: Sendable {
             entries = try onBucket { () throws(BucketError) in try tail.next() }
         }
         try beginTerm(of: log)
-        guard log.nextOffset == state.tailEnd.offset, log.lastIndex == state.tailEnd.index else {
+        let isWhole = inventory.tailGaps.isEmpty
+        // The offsets of a lost last object are not given again.
+        while !isWhole, log.nextOffset < state.tailEnd.offset {
+            let gap = log.gap(before: state.tailEnd.offset)
+            try onLog { () throws(LogError) in try log.append(replicated: [gap], now: now) }
+            log.commit(upTo: log.lastIndex)
+        }
+        guard log.nextOffset == state.tailEnd.offset,
+            !isWhole || log.lastIndex == state.tailEnd.index
+        else {
             throw Fault(
                 .dataLoss, "the tail of \(seed.log.text) ends elsewhere than its restore point")
         }
+    }
+
+    /// Appends the state of the archive, and the log start.
+    private func continueArchive(_ inventory: ArchiveInventory, in bucket: any Bucket, of log: Log)
+        throws(Fault)
+    {
+        var state = inventory.flaw == nil ? inventory.state : try rewrite(inventory, in: bucket)
+        state.start = min(max(state.start, log.agreedStart), log.nextOffset)
         try onLog { () throws(LogError) in
-            var state = state
-            state.start = min(max(state.start, log.agreedStart), log.nextOffset)
             _ = try log.appendControl(.state, payload: state.payload, now: now)
             if state.start > log.statedStart { _ = try log.appendStart(state.start, now: now) }
+        }
+    }
+
+    /// Writes a manifest of the objects that exist; a tail with gaps is left to the first upload.
+    private func rewrite(_ inventory: ArchiveInventory, in bucket: any Bucket) throws(Fault)
+        -> ArchiveState
+    {
+        var kept = inventory.state
+        if !inventory.tailGaps.isEmpty { kept.tailEnd = kept.end }
+        var upload = Upload(
+            .keeping(kept), for: .skipping(inventory), of: seed.log, in: cluster, term: seed.term,
+            seed: random)
+        while true {
+            do throws(Upload.Failure) {
+                try upload.step(bucket)
+            } catch {
+                switch error {
+                case .local(let error): throw fault(error)
+                case .remote(let error): throw Fault(error)
+                }
+            }
+            if case .done(let state) = upload.progress { return state }
         }
     }
 

@@ -107,7 +107,11 @@ final class Sweeper {
         forEach(due[...], then: finish) { [self] log, done in
             guard !context.state.remote.isDisputed else { return done(.failure(.disputed)) }
             let isGone = !topics.contains(log.topic)
-            context.inBucket { bucket throws(BucketError) in
+            // Any object may be the last copy of some records, or the way to them.
+            guard isGone || context.state.remote.loss(of: log) == nil else {
+                return done(.success(()))
+            }
+            context.inBucket { bucket throws(BucketError) -> Int? in
                 isGone ? try sweep.remove(log, in: bucket) : try sweep.clean(log, in: bucket)
             } then: { [self] result in
                 if case .failure(let fault) = result, fault.code == .dataLoss {
@@ -115,7 +119,11 @@ final class Sweeper {
                     loss = fault
                     return done(.success(()))
                 }
-                done(result.map { (count, cleaned[log]) = (count + $0, sweep.bounds[log]?.lowest) })
+                done(
+                    result.map { deleted in
+                        count += deleted ?? 0
+                        if deleted != nil { cleaned[log] = sweep.bounds[log]?.lowest }
+                    })
             }
         }
     }

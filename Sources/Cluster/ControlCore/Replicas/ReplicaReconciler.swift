@@ -12,8 +12,8 @@ internal import Replication
 /// This is the only place where replicas are opened, configured, released and removed. It visits the
 /// topics that events name, and all of them after a change of servers or defaults, or a snapshot.
 ///
-/// Invariant: a folder is removed only if its topic is deleted, or if an assignment at least as new as
-/// the folder's has no such replica here.
+/// Invariant: a folder is removed only if its topic is deleted, if an aborted restore has built it, or if
+/// an assignment at least as new as the folder's has no such replica here.
 final class ReplicaReconciler {
     /// A topic as it was applied last.
     private struct Entry {
@@ -215,7 +215,11 @@ final class ReplicaReconciler {
         var obsolete: [ReplicaFolder] = []
         strays.removeAll { folder in
             guard let entry = entries[folder.topic] else {
-                guard context.state.isDeleted(folder.topic) else { return false }
+                let aborted = context.state.remote.aborted
+                guard
+                    context.state.isDeleted(folder.topic)
+                        || aborted.hasBuilt(folder.topic, assignment: folder.assignment)
+                else { return false }
                 obsolete.append(folder)
                 return true
             }

@@ -149,7 +149,7 @@ package struct ClusterView: Sendable {
         case .diskIsFull(let isFull): setFull(own, isFull)
         case .capacity(let capacity): capacities[own] = capacity
         case .elected, .controlling, .settled, .unconfirmed, .expired, .planned, .transferEnded,
-            .unsound,
+            .unsound, .suspectArchives,
             .failed:
             break
         }

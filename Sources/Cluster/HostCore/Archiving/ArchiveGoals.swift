@@ -93,7 +93,7 @@ final class ArchiveGoals {
 
 extension Replica {
     /// Whether restore points have the log's records; those of consumer groups are always in them.
-    fileprivate var isUploaded: Bool {
+    var isUploaded: Bool {
         log.settings.archive.mode == .uploading || group.topic == GroupsTopic.id
             || group == .consumerGroups
     }

@@ -9,7 +9,7 @@ internal import RaftCore
 internal import Records
 package import Replication
 
-/// Uploads the logs that a host leads, the longest waiting first, and evicts from all its replicas.
+/// Uploads the logs that a host leads, the longest waiting first, and uploads their lost objects again.
 ///
 /// The owner calls ``nextSteps()`` each turn, and ``end(_:_:)`` when a step has run.
 package final class ReplicaArchiver {
@@ -18,28 +18,26 @@ package final class ReplicaArchiver {
         let replica: Replica
         /// The round that waits for the upload.
         let round: UInt64?
+        /// The loss that was recorded when the upload began.
+        let loss: ArchiveLoss?
     }
 
     private struct Failure {
         var text: String
         var time: Int64
-        /// Whether the manifest is missing or damaged, so that the tail has to be written anew.
-        var isLoss = false
     }
 
     /// The most uploads of a server; its threads enforce that for all shards together.
     package static let uploadsMax = 4
-    /// The most segments that are evicted in a second for lack of space.
-    private static let evictionsMax = 4
     /// The most failed uploads that a report names.
     private static let failuresMax = 3
 
-    /// Whether the disk is low on space, so that local retention does not count.
-    package var isShortOfSpace = false
     /// Milliseconds after a failed upload before the next one.
-    package var retryPause: Int64 = 5000
+    package var retryPause: Int64 = 5000 { didSet { evictor.retryPause = retryPause } }
     package var pageCount = Upload.pageCount
-    var permit = ArchivePermit()
+    package let evictor: ReplicaEvictor
+    var permit = ArchivePermit() { didSet { evictor.bucket = ownsBucket ? bucket : nil } }
+    var losses = KnownLosses() { didSet { noteLosses(after: oldValue) } }
     let goals: ArchiveGoals
 
     private let node: ReplicaNode
@@ -48,6 +46,11 @@ package final class ReplicaArchiver {
     private var random = SplitMix64(seed: 0)
     private var running: [GroupID: Running] = [:]
     private var failures: [GroupID: Failure] = [:]
+    /// The groups whose archives are inspected before their next upload.
+    private var unsound: Set<GroupID> = []
+    /// The term in which each recorded loss was mended as far as this disk allows.
+    private var mended: [GroupID: Term] = [:]
+    private var suspects: [SuspectArchive] = []
     /// The groups that had an upload due at the last look, the most urgent one last.
     private var due: [GroupID] = []
     /// The groups whose last state is being committed, after which more may be due.
@@ -59,6 +62,7 @@ package final class ReplicaArchiver {
         self.node = node
         self.repairs = repairs
         goals = ArchiveGoals(node)
+        evictor = ReplicaEvictor(node, repairs: repairs)
     }
 
     /// Sets the bucket, and the seed of the objects' names, which is different for each start.
@@ -69,10 +73,11 @@ package final class ReplicaArchiver {
     /// Whether the bucket has the cluster's identity, and no copy of the cluster uses it.
     package var ownsBucket: Bool { permit.cluster != nil }
 
-    /// The reasons why records are not being uploaded.
+    /// The reasons why records are not being uploaded or evicted.
     package var troubles: [String] {
         let own = failures.filter { node.replica(of: $0.key)?.isReady == true }
-        return permit.failures + Set(own.values.map(\.text)).sorted().prefix(Self.failuresMax)
+        let texts = Set(own.values.map(\.text) + evictor.troubles)
+        return permit.failures + texts.sorted().prefix(Self.failuresMax)
     }
 
     /// The bytes of closed segments that wait for their upload by a leader here.
@@ -87,28 +92,54 @@ package final class ReplicaArchiver {
         return events
     }
 
+    /// Removes and returns the logs that the control plane should check.
+    func takeSuspects() -> [SuspectArchive] {
+        guard !suspects.isEmpty else { return [] }
+        defer { suspects = [] }
+        return suspects
+    }
+
     func remove(_ group: GroupID) {
-        failures[group] = nil
+        (failures[group], mended[group]) = (nil, nil)
+        unsound.remove(group)
         goals.remove(group)
+        evictor.remove(group)
     }
 
-    /// Evicts a damaged store whose entries are all archived; returns whether it was one.
-    package func evict(store path: String, of group: GroupID) -> Bool {
-        guard permit.cluster != nil, let replica = node.replica(of: group) else { return false }
-        return node.evict(throughStore: path, of: replica)
+    // MARK: Lost objects
+
+    /// Notes that a replica has met a missing or damaged object.
+    package func suspect(_ archive: SuspectArchive) {
+        guard !suspects.contains(archive) else { return }
+        suspects.append(archive)
+        if node.replica(of: archive.group)?.isReady == true { unsound.insert(archive.group) }
     }
 
-    /// Evicts segments, and finds the uploads that are due; called once a second.
+    /// Takes the outcome of the check before an eviction.
+    package func end(_ check: EvictionCheck, _ error: BucketError?) {
+        if evictor.end(check, error) { suspect(SuspectArchive(check.group)) }
+    }
+
+    private func noteLosses(after earlier: KnownLosses) {
+        evictor.losses = losses
+        mended = mended.filter { losses.byGroup[$0.key] == earlier.byGroup[$0.key] }
+    }
+
+    private func needsMending(_ replica: Replica) -> Bool {
+        let group = replica.group
+        let isRecorded = losses.byGroup[group] != nil && mended[group] != replica.raft.term
+        return (isRecorded || unsound.contains(group)) && replica.log.retainedArchive != nil
+    }
+
+    // MARK: Uploads
+
+    /// Finds the evictions and the uploads that are due; called once a second.
     func tend() {
         guard permit.cluster != nil else { return }
         let replicas = node.sortedReplicas.filter {
             $0.log.settings.archive.mode != .off || $0.log.archive != nil || goals.has($0.group)
         }
-        for replica in replicas { node.evictExpired(of: replica) }
-        for _ in 0..<(isShortOfSpace ? Self.evictionsMax : 0) where !node.evictOldest(of: replicas)
-        {
-            break
-        }
+        evictor.tend(replicas)
         let needs = replicas.compactMap { replica in
             need(of: replica).map { (time: $0, group: replica.group) }
         }
@@ -120,6 +151,7 @@ package final class ReplicaArchiver {
         guard replica.isReady, running[replica.group] == nil,
             failures[replica.group].map({ node.now.milliseconds - $0.time >= retryPause }) ?? true
         else { return nil }
+        guard !needsMending(replica) else { return Timestamp.none }
         return replica.log.uploadNeed ?? goals.round(awaiting: replica).map { _ in node.now.wall }
     }
 
@@ -142,15 +174,19 @@ package final class ReplicaArchiver {
         guard let bucket, let cluster = permit.cluster, let replica = node.replica(of: group),
             need(of: replica) != nil
         else { return }
-        let round = goals.round(awaiting: replica)
-        guard
-            let plan = replica.log.planUpload(
-                withTail: round != nil, distrustsTail: failures[group]?.isLoss ?? false,
-                now: node.now.wall)
-        else { return }
-        running[group] = Running(replica: replica, round: round)
+        let (round, now) = (goals.round(awaiting: replica), node.now.wall)
+        let plan: UploadPlan?
+        var purpose = Upload.Purpose.continuing
+        if needsMending(replica), let state = replica.log.retainedArchive {
+            plan = replica.log.planMending(withTail: replica.isUploaded, now: now)
+            purpose = .mending(losses.inspection(of: group, state, in: cluster, now: now))
+        } else {
+            plan = replica.log.planUpload(withTail: round != nil, now: now)
+        }
+        guard let plan else { return }
+        running[group] = Running(replica: replica, round: round, loss: losses.byGroup[group])
         let upload = Upload(
-            plan, of: LogID(group), in: cluster, term: replica.raft.term.rawValue,
+            plan, for: purpose, of: LogID(group), in: cluster, term: replica.raft.term.rawValue,
             seed: random.next(), pageCount: pageCount)
         steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
     }
@@ -164,35 +200,52 @@ package final class ReplicaArchiver {
         guard node.replica(of: group) === replica, permit.cluster != nil else { return }
         switch result {
         case .failure(let failure): note(failure, of: group)
-        case .success(let upload):
-            guard let state = upload.result else {
-                guard replica.isReady else { return events.append((group, .fenced)) }
-                running[group] = ended
-                return steps.append(UploadStep(group: group, upload: upload, bucket: step.bucket))
-            }
-            guard node.commit(state, of: upload.plan, to: replica) else {
-                return events.append((group, .fenced))
-            }
-            if let round = ended.round, upload.plan.isWhole {
-                goals.noteUpload(of: group, for: round)
-            }
-            if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
-            events.append((group, .uploaded))
-            if !committing.contains(group) { committing.append(group) }
+        case .success(let upload): advance(upload, ended, in: step.bucket)
         }
     }
 
+    private func advance(_ upload: Upload, _ ended: Running, in bucket: any Bucket) {
+        let (group, replica) = (ended.replica.group, ended.replica)
+        guard replica.isReady else { return events.append((group, .fenced)) }
+        switch upload.progress {
+        case .running:
+            running[group] = ended
+            steps.append(UploadStep(group: group, upload: upload, bucket: bucket))
+        case .needless: noteSuccess(of: upload, ended)
+        case .done(let state):
+            guard node.commit(state, of: upload.plan, to: replica) else {
+                return events.append((group, .fenced))
+            }
+            noteSuccess(of: upload, ended)
+            events.append((group, .uploaded))
+        }
+    }
+
+    private func noteSuccess(of upload: Upload, _ ended: Running) {
+        let group = ended.replica.group
+        if let round = ended.round, upload.plan.isWhole { goals.noteUpload(of: group, for: round) }
+        if case .mending = upload.purpose, !upload.isPartial {
+            unsound.remove(group)
+            if let loss = ended.loss, loss == losses.byGroup[group] {
+                mended[group] = ended.replica.raft.term
+            }
+        }
+        if failures.removeValue(forKey: group) != nil { events.append((group, .resumed)) }
+        if !committing.contains(group) { committing.append(group) }
+    }
+
     private func note(_ failure: Upload.Failure, of group: GroupID) {
-        var noted = Failure(text: "", time: node.now.milliseconds)
+        let text: String
         switch failure {
-        case .remote(let error): (noted.text, noted.isLoss) = (error.description, error.isLoss)
+        case .remote(let error):
+            text = error.description
+            if error.isLoss { suspect(SuspectArchive(group)) }
         case .local(let error):
-            noted.text = error.description
+            text = error.description
             if case .damaged(let damage) = error { repairs.suspect(group, store: damage.path) }
         }
-        if failures[group]?.text != noted.text { events.append((group, .failed(noted.text))) }
-        noted.isLoss = noted.isLoss || failures[group]?.isLoss == true
-        failures[group] = noted
+        if failures[group]?.text != text { events.append((group, .failed(text))) }
+        failures[group] = Failure(text: text, time: node.now.milliseconds)
     }
 }
 

@@ -49,6 +49,8 @@ final class GroupReconciler {
     private var unconfirmed: [UnconfirmedGoal] = []
     /// `nil` until the control plane has set it.
     var policy: LeaderPolicy? { didSet { version &+= 1 } }
+    /// The servers with the last copies of records whose objects are lost; each leads and stays a member.
+    var keepers: [GroupID: UInt32] = [:] { didSet { version &+= 1 } }
     /// Incremented with each change of a goal or the policy.
     private var version: UInt64 = 0
 
@@ -149,6 +151,7 @@ final class GroupReconciler {
         let raft = replica.raft
         // A follower without its leader's entries lags once enough time has passed.
         guard raft.role == .leader else { return raft.commit < raft.announcedCommit }
+        guard keepers[replica.group] == nil else { return true }
         guard let goal = goals[replica.group] else { return false }
         return goal.members != nil || goal.leader.map { $0 != own } ?? false || isLeaving
     }
@@ -178,6 +181,12 @@ final class GroupReconciler {
                 current: (current.voters, current.learners),
                 wanted: (wanted.voters, wanted.learners), caughtUp: Set(current.learners))
         else { return }
+        if let keeper = keepers[replica.group],
+            current.members.contains(where: { $0.server == keeper }),
+            !(next.voters + next.learners).contains(where: { $0.server == keeper })
+        {
+            return
+        }
         // A quiet group does not notice that a learner has caught up.
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
@@ -223,23 +232,26 @@ final class GroupReconciler {
     /// Gives groups to the servers that should lead them, once nothing else moves.
     ///
     /// A server on which an operator works gives all away, and so does one whose disk is full, since
-    /// the other replicas can take records. An unsound replica gives its own group away.
+    /// the other replicas can take records. An unsound replica gives its own group away. A group with a
+    /// keeper goes to that server, whatever else holds.
     private func moveLeaders(of replicas: [Replica]) {
         guard let policy else { return }
         let now = node.now.milliseconds
         var room = (isLeaving ? Self.departuresMax : Self.transfersMax) / node.commons.shardCount
         for replica in replicas where room > 0 && replica.isReady {
             guard let charge = charges[replica.group] else { continue }
-            let departs = isLeaving || charge.isUnsound
-            let pause = departs ? min(Self.departurePause, leaderPause) : leaderPause
-            let preferred = goals[replica.group]?.leader
-            guard departs || (!policy.isMoving && preferred != own),
+            let keeper = charge.isUnsound ? nil : keepers[replica.group]
+            let departs = keeper == nil && (isLeaving || charge.isUnsound)
+            let isUrgent = departs || keeper != nil
+            let pause = isUrgent ? min(Self.departurePause, leaderPause) : leaderPause
+            let preferred = keeper ?? goals[replica.group]?.leader
+            guard departs || preferred != own && (isUrgent || !policy.isMoving),
                 charge.lastTransfer.map({ now - $0 >= pause }) ?? true
             else { continue }
             let raft = replica.raft
             let candidates = raft.followers.filter { follower in
                 follower.isVoter && follower.isActive
-                    && policy.eligible.contains(follower.id.server)
+                    && (keeper != nil || policy.eligible.contains(follower.id.server))
                     && (follower.closeTicks >= raft.settings.electionTicks
                         || follower.match == raft.lastIndex)
                     && (departs || follower.id.server == preferred)

@@ -51,12 +51,13 @@ package enum HostCommand: Sendable {
     /// Check the files of a replica that could not be read.
     case check(GroupID)
     case permitArchiving(ArchivePermit)
+    case noteLosses(KnownLosses)
 
     /// Whether the command may pass earlier ones that wait for the disk.
     package var isUrgent: Bool {
         switch self {
         case .peerFound, .peerLost, .stop, .stopStalled, .rebuild, .check,
-            .permitArchiving:
+            .permitArchiving, .noteLosses:
             true
         case .setGoal, .confirmGoals, .setLeaderPolicy, .refuse, .applyRetention, .clean,
             .setCopyRate:
@@ -83,6 +84,8 @@ package enum HostRequest: Sendable {
     case permitStops([GroupID], on: UInt32)
     /// Upload the committed entries of groups that are led here; repeated until their rows are returned.
     case archive([GroupID], round: UInt64)
+    /// Tell the archives and the local starts of the replicas of some groups.
+    case listArchives([GroupID])
     /// Append to mirrored partitions that are led here, and tell their positions.
     case mirror([MirrorStep])
 }
@@ -99,6 +102,7 @@ package struct HostResponse: Sendable {
     package var transfers: [GroupID] = []
     package var permits: [StopPermit] = []
     package var archived: [PointRow] = []
+    package var archives: [ArchiveHolding] = []
     package var mirrored: [MirrorPosition] = []
     /// The server's troubles with the bucket, and the bytes that wait for it; with the leaderships.
     package var archiveFailures: [String] = []
@@ -116,6 +120,7 @@ package struct HostResponse: Sendable {
         transfers += other.transfers
         permits += other.permits
         archived += other.archived
+        archives += other.archives
         mirrored += other.mirrored
         archiveFailures += other.archiveFailures.filter { !archiveFailures.contains($0) }
         uploadBacklog += other.uploadBacklog

@@ -126,7 +126,7 @@ package final class ReplicaHost {
     /// Heals a store in which damage was seen: by its eviction, or else from other replicas.
     package func suspect(_ group: GroupID, store path: String) {
         // The other replicas may have evicted these entries.
-        if !archiver.evict(store: path, of: group) { repairs.suspect(group, store: path) }
+        if !archiver.evictor.evict(store: path, of: group) { repairs.suspect(group, store: path) }
     }
 
     // MARK: Commands
@@ -147,6 +147,9 @@ package final class ReplicaHost {
         case .rebuild(let groups): repairs.rebuild(groups)
         case .check(let group): repairs.suspect(group, store: nil)
         case .permitArchiving(let permit): archiver.permit = permit
+        case .noteLosses(let losses):
+            archiver.losses = losses
+            reconciler.keepers = losses.byGroup.compactMapValues(\.keeper)
         }
     }
 
@@ -165,6 +168,8 @@ package final class ReplicaHost {
             )
         case .archive(let groups, let round):
             response.archived = groups.compactMap { archiver.goals.row(of: $0, for: round) }
+        case .listArchives(let groups):
+            response.archives = groups.compactMap(node.replica(of:)).map(ArchiveHolding.init)
         case .mirror(let steps): response.mirrored = steps.compactMap(mirrors.perform)
         case .findDurableEvents:
             response.durableEventsEnd =
@@ -265,6 +270,8 @@ package final class ReplicaHost {
     package func takeReports() -> [ReplicaReport] {
         let unsound = repairs.takeUnsound()
         if !unsound.isEmpty { reports.append(.unsound(unsound)) }
+        let suspects = archiver.takeSuspects()
+        if !suspects.isEmpty { reports.append(.suspectArchives(suspects)) }
         if let pass = cleaner.takePlanned() { reports.append(.planned(pass)) }
         guard !reports.isEmpty else { return [] }
         defer { reports = [] }

@@ -31,6 +31,8 @@ package enum ReplicaReport: Sendable {
     case transferEnded(GroupID)
     /// Replicas have to be copied anew; repeated until they are.
     case unsound([UnsoundReplica])
+    /// Replicas have met missing or damaged objects.
+    case suspectArchives([SuspectArchive])
 
     // The owner of the hosts reports these.
 

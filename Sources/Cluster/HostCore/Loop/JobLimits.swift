@@ -7,7 +7,7 @@ internal import Replication
 struct JobLimits {
     /// Jobs that share a limit.
     enum Kind {
-        case reopening, check, cleaning, upload, segmentRemoval, folderRemoval
+        case reopening, check, cleaning, upload, confirmation, segmentRemoval, folderRemoval
 
         var runningMax: Int {
             switch self {
@@ -15,6 +15,7 @@ struct JobLimits {
             case .check, .segmentRemoval, .folderRemoval: 2
             case .reopening: 4
             case .upload: ReplicaArchiver.uploadsMax
+            case .confirmation: ReplicaEvictor.checksMax
             }
         }
     }
@@ -62,6 +63,7 @@ extension ShardJob {
         case .check: .check
         case .clean: .cleaning
         case .upload: .upload
+        case .confirm: .confirmation
         case .removeSegments: .segmentRemoval
         case .removeAside, .removeFolder: .folderRemoval
         }

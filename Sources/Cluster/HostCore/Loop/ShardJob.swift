@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ArchiveCore
+package import Buckets
 package import CommitLog
 package import Disk
 package import Faults
@@ -15,6 +16,8 @@ package enum ShardJob: Sendable {
     case clean(CleaningStep)
     /// Runs on threads of its own, since it may wait for the bucket.
     case upload(UploadStep)
+    /// Runs on other threads again, so that it does not wait for uploads.
+    case confirm(EvictionCheck)
     case removeSegments(GroupID, SegmentRemoval)
     /// Delete the earlier files of a replica that was rebuilt.
     case removeAside(ReplicaSpec)
@@ -25,6 +28,7 @@ package enum ShardJob: Sendable {
         case checked(SegmentCheck.Result)
         case cleaned(LogError?)
         case uploaded(Result<Upload, Upload.Failure>)
+        case confirmed(BucketError?)
         /// After an error, the next start removes the remaining files.
         case removed(FileError?)
     }
@@ -43,7 +47,7 @@ package enum ShardJob: Sendable {
         case .reopen(let spec, _, _), .removeAside(let spec): spec.group
         case .clean(let step): step.group
         case .removeSegments(let group, _): group
-        case .check, .upload, .removeFolder: nil
+        case .check, .upload, .confirm, .removeFolder: nil
         }
     }
 
@@ -64,6 +68,7 @@ package enum ShardJob: Sendable {
             case .check(let check): return .checked(check.segment.run())
             case .clean(let step): return .cleaned(step.run())
             case .upload(let step): return .uploaded(step.run())
+            case .confirm(let check): return .confirmed(check.run())
             case .removeSegments(_, let removal): try removal.run().get()
             case .removeAside(let spec): try spec.removeAside(in: directory)
             case .removeFolder(let folder): try directory.remove(folder)

@@ -153,6 +153,8 @@ package final class ShardLoop<Open: ShardReplica> {
         case (.clean(let step), .cleaned(let error)) where cleans: host.cleaner.end(step, error)
         case (.upload(let step), .uploaded(let result)) where cleans:
             host.archiver.end(step, result)
+        case (.confirm(let check), .confirmed(let error)) where cleans:
+            host.archiver.end(check, error)
         default: break
         }
         runBacklog()
@@ -175,6 +177,7 @@ package final class ShardLoop<Open: ShardReplica> {
     private func advanceUploads() {
         guard cleans else { return }
         for step in host.archiver.nextSteps() { add(.upload(step)) }
+        for check in host.archiver.evictor.nextChecks() { add(.confirm(check)) }
         for (group, event) in host.archiver.takeEvents() { note(.archive(event), of: group) }
     }
 

@@ -45,7 +45,7 @@ package struct ShardRouter: Sendable {
         case .stopStalled(let groups): split(groups, by: \.self).map { ($0, .stopStalled($1)) }
         case .rebuild(let groups): split(groups, by: \.self).map { ($0, .rebuild($1)) }
         case .setLeaderPolicy, .refuse, .peerFound, .peerLost, .setCopyRate,
-            .permitArchiving:
+            .permitArchiving, .noteLosses:
             (0..<count).map { ($0, command) }
         }
     }
@@ -66,6 +66,10 @@ package struct ShardRouter: Sendable {
         case .archive(let groups, let round):
             (0..<count).map { owner in
                 (owner, .archive(groups.filter { shard(of: $0) == owner }, round: round))
+            }
+        case .listArchives(let groups):
+            (0..<count).map { owner in
+                (owner, .listArchives(groups.filter { shard(of: $0) == owner }))
             }
         case .mirror(let steps):
             steps.isEmpty ? [(0, request)] : split(steps, by: \.group).map { ($0, .mirror($1)) }

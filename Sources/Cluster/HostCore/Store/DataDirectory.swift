@@ -165,7 +165,13 @@ package struct DataDirectory: Sendable {
                 try fileSystem.createDirectory(staging)
                 try fileSystem.syncDirectory(path)
             }
-            try fill(staging)
+            do throws(Fault) {
+                try fill(staging)
+            } catch {
+                // The next build removes what is left, and the first error is the cause.
+                try? fileSystem.removeTree(staging)
+                throw error
+            }
             try onDisk { () throws(FileError) in try fileSystem.rename(staging, to: target) }
         }
         try onDisk { () throws(FileError) in

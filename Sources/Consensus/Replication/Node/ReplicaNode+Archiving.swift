@@ -2,7 +2,7 @@
 
 package import CommitLog
 internal import RaftCore
-internal import Records
+package import Records
 internal import Sharing
 
 // The calls of an archiver, which uploads the entries of leaders and evicts those of all replicas.
@@ -14,7 +14,7 @@ extension ReplicaNode {
     package func commit(_ state: ArchiveState, of plan: UploadPlan, to replica: Replica) -> Bool {
         let log = replica.log
         guard replica.mayAppendControl(in: state.manifest.serial.term), log.isArchiveSettled,
-            log.archive == plan.base, plan.segments.isEmpty || log.isTiering
+            log.archive == plan.base, !plan.addsSegments || log.isTiering
         else { return false }
         let error = call(replica) { replica, outputs in
             replica.appendEntries(into: &outputs) { () throws(LogError) in
@@ -25,41 +25,30 @@ extension ReplicaNode {
         return error == nil
     }
 
-    /// Evicts the archived segments of a replica that exceed its local retention.
-    package func evictExpired(of replica: Replica) {
-        guard now.countsAge else { return }
+    /// The offset after the archived segments of a replica that exceed its local retention.
+    package func expiredLocalEnd(of replica: Replica) -> Offset? {
+        guard now.countsAge else { return nil }
         let needed = replica.firstNeeded(beyond: replica.log.settings.archive.localSize)
-        evicting(from: replica) { $0.evictExpired(limits(firstNeeded: needed), now: now.wall) }
+        return replica.log.expiredLocalEnd(limits(firstNeeded: needed), now: now.wall)
     }
 
-    /// Evicts the oldest archived segment of some replicas, for lack of space; returns whether any could be.
-    package func evictOldest(of replicas: [Replica]) -> Bool {
-        let limits = limits(firstNeeded: nil)
-        let candidates = replicas.compactMap { replica in
-            replica.log.evictableTime(limits, now: now.wall).map { (time: $0, replica: replica) }
-        }
-        guard let oldest = candidates.min(by: { $0.time < $1.time }) else { return false }
-        evicting(from: oldest.replica) { $0.evictFirst() }
-        return true
+    /// The leading segments of a replica that may be evicted for lack of space.
+    package func evictableSegments(of replica: Replica) -> [(time: Timestamp, end: Offset)] {
+        replica.log.evictableSegments(limits(firstNeeded: nil), now: now.wall)
     }
 
-    /// Evicts a damaged store, if the archive has its entries; returns whether it has.
-    package func evict(throughStore path: String, of replica: Replica) -> Bool {
-        evicting(from: replica) { $0.evict(throughStore: path) }
+    /// Evicts the archived segments before an offset, whose objects the caller has just confirmed.
+    package func evict(before offset: Offset, from replica: Replica) {
+        let start = replica.log.localStart
+        replica.log.evict(before: offset)
+        guard replica.log.localStart > start else { return }
+        call(replica) { $0.noteLogStart(into: &$1) }
+        noteChanged(replica)
+        schedule(replica)
     }
 
     private func limits(firstNeeded: LogIndex?) -> Log.EvictionLimits {
         Log.EvictionLimits(
             firstNeeded: firstNeeded, retryTime: commons.producers.with { $0.idleMin })
-    }
-
-    private func evicting<Value>(from replica: Replica, _ evict: (Log) -> Value) -> Value {
-        let start = replica.log.localStart
-        let value = evict(replica.log)
-        guard replica.log.localStart > start else { return value }
-        call(replica) { $0.noteLogStart(into: &$1) }
-        noteChanged(replica)
-        schedule(replica)
-        return value
     }
 }

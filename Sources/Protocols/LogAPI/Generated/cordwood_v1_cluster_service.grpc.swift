@@ -165,6 +165,32 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "AbortRestore" metadata.
+        public enum AbortRestore: Sendable {
+            /// Request type for "AbortRestore".
+            public typealias Input = Cordwood_V1_AbortRestoreRequest
+            /// Response type for "AbortRestore".
+            public typealias Output = Cordwood_V1_AbortRestoreResponse
+            /// Descriptor for "AbortRestore".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "AbortRestore",
+                type: .unary
+            )
+        }
+        /// Namespace for "VerifyObjects" metadata.
+        public enum VerifyObjects: Sendable {
+            /// Request type for "VerifyObjects".
+            public typealias Input = Cordwood_V1_VerifyObjectsRequest
+            /// Response type for "VerifyObjects".
+            public typealias Output = Cordwood_V1_VerifyObjectsResponse
+            /// Descriptor for "VerifyObjects".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "VerifyObjects",
+                type: .unary
+            )
+        }
         /// Namespace for "AdoptBucket" metadata.
         public enum AdoptBucket: Sendable {
             /// Request type for "AdoptBucket".
@@ -308,6 +334,8 @@ public enum Cordwood_V1_ClusterService: Sendable {
             ListClients.descriptor,
             ListRestorePoints.descriptor,
             RestoreCluster.descriptor,
+            AbortRestore.descriptor,
+            VerifyObjects.descriptor,
             AdoptBucket.descriptor,
             ReleaseHeir.descriptor,
             AddMirror.descriptor,
@@ -555,6 +583,43 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_RestoreClusterRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RestoreClusterResponse>
+
+        /// Handle the "AbortRestore" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the restore that is under way, and removes what it has built.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_AbortRestoreRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_AbortRestoreResponse` messages.
+        func abortRestore(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_AbortRestoreRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AbortRestoreResponse>
+
+        /// Handle the "VerifyObjects" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+        /// > the servers upload again what their disks have. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_VerifyObjectsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_VerifyObjectsResponse` messages.
+        func verifyObjects(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_VerifyObjectsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_VerifyObjectsResponse>
 
         /// Handle the "AdoptBucket" method.
         ///
@@ -960,6 +1025,43 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse>
 
+        /// Handle the "AbortRestore" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the restore that is under way, and removes what it has built.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbortRestoreRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_AbortRestoreResponse` message.
+        func abortRestore(
+            request: GRPCCore.ServerRequest<Cordwood_V1_AbortRestoreRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AbortRestoreResponse>
+
+        /// Handle the "VerifyObjects" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+        /// > the servers upload again what their disks have. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_VerifyObjectsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_VerifyObjectsResponse` message.
+        func verifyObjects(
+            request: GRPCCore.ServerRequest<Cordwood_V1_VerifyObjectsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_VerifyObjectsResponse>
+
         /// Handle the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
@@ -1362,6 +1464,43 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_RestoreClusterResponse
 
+        /// Handle the "AbortRestore" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the restore that is under way, and removes what it has built.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_AbortRestoreRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_AbortRestoreResponse` to respond with.
+        func abortRestore(
+            request: Cordwood_V1_AbortRestoreRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_AbortRestoreResponse
+
+        /// Handle the "VerifyObjects" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+        /// > the servers upload again what their disks have. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_VerifyObjectsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_VerifyObjectsResponse` to respond with.
+        func verifyObjects(
+            request: Cordwood_V1_VerifyObjectsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_VerifyObjectsResponse
+
         /// Handle the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
@@ -1673,6 +1812,28 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.AbortRestore.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AbortRestoreRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AbortRestoreResponse>(),
+            handler: { request, context in
+                try await self.abortRestore(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.VerifyObjects.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_VerifyObjectsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_VerifyObjectsResponse>(),
+            handler: { request, context in
+                try await self.verifyObjects(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_ClusterService.Method.AdoptBucket.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AdoptBucketRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AdoptBucketResponse>(),
@@ -1903,6 +2064,28 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_RestoreClusterResponse> {
         let response = try await self.restoreCluster(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func abortRestore(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_AbortRestoreRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AbortRestoreResponse> {
+        let response = try await self.abortRestore(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func verifyObjects(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_VerifyObjectsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_VerifyObjectsResponse> {
+        let response = try await self.verifyObjects(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -2159,6 +2342,32 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_RestoreClusterResponse>(
             message: try await self.restoreCluster(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func abortRestore(
+        request: GRPCCore.ServerRequest<Cordwood_V1_AbortRestoreRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AbortRestoreResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_AbortRestoreResponse>(
+            message: try await self.abortRestore(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func verifyObjects(
+        request: GRPCCore.ServerRequest<Cordwood_V1_VerifyObjectsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_VerifyObjectsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_VerifyObjectsResponse>(
+            message: try await self.verifyObjects(
                 request: request.message,
                 context: context
             ),
@@ -2571,6 +2780,53 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_RestoreClusterResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_RestoreClusterResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "AbortRestore" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the restore that is under way, and removes what it has built.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbortRestoreRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AbortRestoreRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AbortRestoreResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func abortRestore<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AbortRestoreRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AbortRestoreRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AbortRestoreResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbortRestoreResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "VerifyObjects" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+        /// > the servers upload again what their disks have. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_VerifyObjectsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_VerifyObjectsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_VerifyObjectsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func verifyObjects<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_VerifyObjectsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_VerifyObjectsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_VerifyObjectsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_VerifyObjectsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "AdoptBucket" method.
@@ -3204,6 +3460,75 @@ extension Cordwood_V1_ClusterService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_ClusterService.Method.RestoreCluster.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "AbortRestore" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the restore that is under way, and removes what it has built.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbortRestoreRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AbortRestoreRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AbortRestoreResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func abortRestore<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AbortRestoreRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AbortRestoreRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AbortRestoreResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbortRestoreResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.AbortRestore.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "VerifyObjects" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+        /// > the servers upload again what their disks have. Can take minutes.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_VerifyObjectsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_VerifyObjectsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_VerifyObjectsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func verifyObjects<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_VerifyObjectsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_VerifyObjectsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_VerifyObjectsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_VerifyObjectsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.VerifyObjects.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -3888,6 +4213,65 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
         )
     }
 
+    /// Call the "AbortRestore" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the restore that is under way, and removes what it has built.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_AbortRestoreRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func abortRestore<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_AbortRestoreRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbortRestoreResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.abortRestore(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AbortRestoreRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AbortRestoreResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "VerifyObjects" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+    /// > the servers upload again what their disks have. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_VerifyObjectsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func verifyObjects<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_VerifyObjectsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_VerifyObjectsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.verifyObjects(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_VerifyObjectsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_VerifyObjectsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "AdoptBucket" method.
     ///
     /// > Source IDL Documentation:
@@ -4552,6 +4936,73 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             metadata: metadata
         )
         return try await self.restoreCluster(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AbortRestore" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the restore that is under way, and removes what it has built.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func abortRestore<Result>(
+        _ message: Cordwood_V1_AbortRestoreRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbortRestoreResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_AbortRestoreRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.abortRestore(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "VerifyObjects" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Checks that the bucket has the objects of the next partitions, and records the findings, so that
+    /// > the servers upload again what their disks have. Can take minutes.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func verifyObjects<Result>(
+        _ message: Cordwood_V1_VerifyObjectsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_VerifyObjectsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_VerifyObjectsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.verifyObjects(
             request: request,
             options: options,
             onResponse: handleResponse

@@ -34,82 +34,55 @@ public nonisolated struct Cordwood_V1_GetClusterStatusRequest: Sendable {
 }
 
 /// The cluster's status.
-public nonisolated struct Cordwood_V1_GetClusterStatusResponse: @unchecked Sendable {
+public nonisolated struct Cordwood_V1_GetClusterStatusResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// Whether there are no problems but warnings.
-  public var healthy: Bool {
-    get {_storage._healthy}
-    set {_uniqueStorage()._healthy = newValue}
-  }
+  public var healthy: Bool = false
 
   /// Whether the next server can be restarted without making a partition unavailable that has
   /// several replicas.
-  public var restartAllowed: Bool {
-    get {_storage._restartAllowed}
-    set {_uniqueStorage()._restartAllowed = newValue}
-  }
+  public var restartAllowed: Bool = false
 
   /// The problems, errors before warnings.
-  public var problems: [Cordwood_V1_ClusterProblem] {
-    get {_storage._problems}
-    set {_uniqueStorage()._problems = newValue}
-  }
+  public var problems: [Cordwood_V1_ClusterProblem] = []
 
   /// The number of servers in the cluster.
-  public var servers: Int32 {
-    get {_storage._servers}
-    set {_uniqueStorage()._servers = newValue}
-  }
+  public var servers: Int32 = 0
 
   /// The number of partitions of all topics.
-  public var partitions: Int32 {
-    get {_storage._partitions}
-    set {_uniqueStorage()._partitions = newValue}
-  }
+  public var partitions: Int32 = 0
 
   /// The number of partitions without a leader. They take no records.
-  public var leaderlessPartitions: Int32 {
-    get {_storage._leaderlessPartitions}
-    set {_uniqueStorage()._leaderlessPartitions = newValue}
-  }
+  public var leaderlessPartitions: Int32 = 0
 
   /// The number of partitions that have fewer replicas with all records than they should.
-  public var underReplicatedPartitions: Int32 {
-    get {_storage._underReplicatedPartitions}
-    set {_uniqueStorage()._underReplicatedPartitions = newValue}
-  }
+  public var underReplicatedPartitions: Int32 = 0
 
   /// The feature level that the cluster uses; 0 for a standalone server and from an earlier release.
-  public var featureLevel: Int32 {
-    get {_storage._featureLevel}
-    set {_uniqueStorage()._featureLevel = newValue}
-  }
+  public var featureLevel: Int32 = 0
 
   /// The servers that keep the level below the highest one that the responding server knows, by
   /// their release or by cluster.feature_level_max.
-  public var featureLevelHeldBy: [Int32] {
-    get {_storage._featureLevelHeldBy}
-    set {_uniqueStorage()._featureLevelHeldBy = newValue}
-  }
+  public var featureLevelHeldBy: [Int32] = []
 
   /// The state of object storage. Absent without a bucket.
   public var remote: Cordwood_V1_RemoteStatus {
-    get {_storage._remote ?? Cordwood_V1_RemoteStatus()}
-    set {_uniqueStorage()._remote = newValue}
+    get {_remote ?? Cordwood_V1_RemoteStatus()}
+    set {_remote = newValue}
   }
   /// Returns true if `remote` has been explicitly set.
-  public var hasRemote: Bool {_storage._remote != nil}
+  public var hasRemote: Bool {self._remote != nil}
   /// Clears the value of `remote`. Subsequent reads from it will return its default value.
-  public mutating func clearRemote() {_uniqueStorage()._remote = nil}
+  public mutating func clearRemote() {self._remote = nil}
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
-  fileprivate var _storage = _StorageClass.defaultInstance
+  fileprivate var _remote: Cordwood_V1_RemoteStatus? = nil
 }
 
 /// A problem of the cluster.
@@ -670,130 +643,76 @@ nonisolated extension Cordwood_V1_GetClusterStatusResponse: SwiftProtobuf.Messag
   public static let protoMessageName: String = _protobuf_package + ".GetClusterStatusResponse"
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}healthy\0\u{3}restart_allowed\0\u{1}problems\0\u{1}servers\0\u{1}partitions\0\u{3}leaderless_partitions\0\u{3}under_replicated_partitions\0\u{3}feature_level\0\u{3}feature_level_held_by\0\u{1}remote\0")
 
-  fileprivate class _StorageClass {
-    var _healthy: Bool = false
-    var _restartAllowed: Bool = false
-    var _problems: [Cordwood_V1_ClusterProblem] = []
-    var _servers: Int32 = 0
-    var _partitions: Int32 = 0
-    var _leaderlessPartitions: Int32 = 0
-    var _underReplicatedPartitions: Int32 = 0
-    var _featureLevel: Int32 = 0
-    var _featureLevelHeldBy: [Int32] = []
-    var _remote: Cordwood_V1_RemoteStatus? = nil
-
-      // This property is used as the initial default value for new instances of the type.
-      // The type itself is protecting the reference to its storage via CoW semantics.
-      // This will force a copy to be made of this reference when the first mutation occurs;
-      // hence, it is safe to mark this as `nonisolated(unsafe)`.
-      static nonisolated(unsafe) let defaultInstance = _StorageClass()
-
-    private init() {}
-
-    init(copying source: _StorageClass) {
-      _healthy = source._healthy
-      _restartAllowed = source._restartAllowed
-      _problems = source._problems
-      _servers = source._servers
-      _partitions = source._partitions
-      _leaderlessPartitions = source._leaderlessPartitions
-      _underReplicatedPartitions = source._underReplicatedPartitions
-      _featureLevel = source._featureLevel
-      _featureLevelHeldBy = source._featureLevelHeldBy
-      _remote = source._remote
-    }
-  }
-
-  fileprivate mutating func _uniqueStorage() -> _StorageClass {
-    if !isKnownUniquelyReferenced(&_storage) {
-      _storage = _StorageClass(copying: _storage)
-    }
-    return _storage
-  }
-
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    _ = _uniqueStorage()
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      while let fieldNumber = try decoder.nextFieldNumber() {
-        // The use of inline closures is to circumvent an issue where the compiler
-        // allocates stack space for every case branch when no optimizations are
-        // enabled. https://github.com/apple/swift-protobuf/issues/1034
-        switch fieldNumber {
-        case 1: try { try decoder.decodeSingularBoolField(value: &_storage._healthy) }()
-        case 2: try { try decoder.decodeSingularBoolField(value: &_storage._restartAllowed) }()
-        case 3: try { try decoder.decodeRepeatedMessageField(value: &_storage._problems) }()
-        case 4: try { try decoder.decodeSingularInt32Field(value: &_storage._servers) }()
-        case 5: try { try decoder.decodeSingularInt32Field(value: &_storage._partitions) }()
-        case 6: try { try decoder.decodeSingularInt32Field(value: &_storage._leaderlessPartitions) }()
-        case 7: try { try decoder.decodeSingularInt32Field(value: &_storage._underReplicatedPartitions) }()
-        case 8: try { try decoder.decodeSingularInt32Field(value: &_storage._featureLevel) }()
-        case 9: try { try decoder.decodeRepeatedInt32Field(value: &_storage._featureLevelHeldBy) }()
-        case 10: try { try decoder.decodeSingularMessageField(value: &_storage._remote) }()
-        default: break
-        }
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.healthy) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.restartAllowed) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.problems) }()
+      case 4: try { try decoder.decodeSingularInt32Field(value: &self.servers) }()
+      case 5: try { try decoder.decodeSingularInt32Field(value: &self.partitions) }()
+      case 6: try { try decoder.decodeSingularInt32Field(value: &self.leaderlessPartitions) }()
+      case 7: try { try decoder.decodeSingularInt32Field(value: &self.underReplicatedPartitions) }()
+      case 8: try { try decoder.decodeSingularInt32Field(value: &self.featureLevel) }()
+      case 9: try { try decoder.decodeRepeatedInt32Field(value: &self.featureLevelHeldBy) }()
+      case 10: try { try decoder.decodeSingularMessageField(value: &self._remote) }()
+      default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every if/case branch local when no optimizations
-      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-      // https://github.com/apple/swift-protobuf/issues/1182
-      if _storage._healthy != false {
-        try visitor.visitSingularBoolField(value: _storage._healthy, fieldNumber: 1)
-      }
-      if _storage._restartAllowed != false {
-        try visitor.visitSingularBoolField(value: _storage._restartAllowed, fieldNumber: 2)
-      }
-      if !_storage._problems.isEmpty {
-        try visitor.visitRepeatedMessageField(value: _storage._problems, fieldNumber: 3)
-      }
-      if _storage._servers != 0 {
-        try visitor.visitSingularInt32Field(value: _storage._servers, fieldNumber: 4)
-      }
-      if _storage._partitions != 0 {
-        try visitor.visitSingularInt32Field(value: _storage._partitions, fieldNumber: 5)
-      }
-      if _storage._leaderlessPartitions != 0 {
-        try visitor.visitSingularInt32Field(value: _storage._leaderlessPartitions, fieldNumber: 6)
-      }
-      if _storage._underReplicatedPartitions != 0 {
-        try visitor.visitSingularInt32Field(value: _storage._underReplicatedPartitions, fieldNumber: 7)
-      }
-      if _storage._featureLevel != 0 {
-        try visitor.visitSingularInt32Field(value: _storage._featureLevel, fieldNumber: 8)
-      }
-      if !_storage._featureLevelHeldBy.isEmpty {
-        try visitor.visitPackedInt32Field(value: _storage._featureLevelHeldBy, fieldNumber: 9)
-      }
-      try { if let v = _storage._remote {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
-      } }()
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.healthy != false {
+      try visitor.visitSingularBoolField(value: self.healthy, fieldNumber: 1)
     }
+    if self.restartAllowed != false {
+      try visitor.visitSingularBoolField(value: self.restartAllowed, fieldNumber: 2)
+    }
+    if !self.problems.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.problems, fieldNumber: 3)
+    }
+    if self.servers != 0 {
+      try visitor.visitSingularInt32Field(value: self.servers, fieldNumber: 4)
+    }
+    if self.partitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.partitions, fieldNumber: 5)
+    }
+    if self.leaderlessPartitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.leaderlessPartitions, fieldNumber: 6)
+    }
+    if self.underReplicatedPartitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.underReplicatedPartitions, fieldNumber: 7)
+    }
+    if self.featureLevel != 0 {
+      try visitor.visitSingularInt32Field(value: self.featureLevel, fieldNumber: 8)
+    }
+    if !self.featureLevelHeldBy.isEmpty {
+      try visitor.visitPackedInt32Field(value: self.featureLevelHeldBy, fieldNumber: 9)
+    }
+    try { if let v = self._remote {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 10)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_GetClusterStatusResponse, rhs: Cordwood_V1_GetClusterStatusResponse) -> Bool {
-    if lhs._storage !== rhs._storage {
-      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
-        let _storage = _args.0
-        let rhs_storage = _args.1
-        if _storage._healthy != rhs_storage._healthy {return false}
-        if _storage._restartAllowed != rhs_storage._restartAllowed {return false}
-        if _storage._problems != rhs_storage._problems {return false}
-        if _storage._servers != rhs_storage._servers {return false}
-        if _storage._partitions != rhs_storage._partitions {return false}
-        if _storage._leaderlessPartitions != rhs_storage._leaderlessPartitions {return false}
-        if _storage._underReplicatedPartitions != rhs_storage._underReplicatedPartitions {return false}
-        if _storage._featureLevel != rhs_storage._featureLevel {return false}
-        if _storage._featureLevelHeldBy != rhs_storage._featureLevelHeldBy {return false}
-        if _storage._remote != rhs_storage._remote {return false}
-        return true
-      }
-      if !storagesAreEqual {return false}
-    }
+    if lhs.healthy != rhs.healthy {return false}
+    if lhs.restartAllowed != rhs.restartAllowed {return false}
+    if lhs.problems != rhs.problems {return false}
+    if lhs.servers != rhs.servers {return false}
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.leaderlessPartitions != rhs.leaderlessPartitions {return false}
+    if lhs.underReplicatedPartitions != rhs.underReplicatedPartitions {return false}
+    if lhs.featureLevel != rhs.featureLevel {return false}
+    if lhs.featureLevelHeldBy != rhs.featureLevelHeldBy {return false}
+    if lhs._remote != rhs._remote {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

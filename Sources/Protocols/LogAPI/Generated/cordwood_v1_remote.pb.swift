@@ -49,58 +49,78 @@ public nonisolated struct Cordwood_V1_RestorePoint: Sendable {
 }
 
 /// The state of a cluster's object storage.
-public nonisolated struct Cordwood_V1_RemoteStatus: Sendable {
+public nonisolated struct Cordwood_V1_RemoteStatus: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// The cluster's id, which names its folder in the bucket: 32 hexadecimal digits.
-  public var cluster: String = String()
+  public var cluster: String {
+    get {_storage._cluster}
+    set {_uniqueStorage()._cluster = newValue}
+  }
 
   /// The newest restore point. Absent if there is none.
   public var newestPoint: Cordwood_V1_RestorePoint {
-    get {_newestPoint ?? Cordwood_V1_RestorePoint()}
-    set {_newestPoint = newValue}
+    get {_storage._newestPoint ?? Cordwood_V1_RestorePoint()}
+    set {_uniqueStorage()._newestPoint = newValue}
   }
   /// Returns true if `newestPoint` has been explicitly set.
-  public var hasNewestPoint: Bool {self._newestPoint != nil}
+  public var hasNewestPoint: Bool {_storage._newestPoint != nil}
   /// Clears the value of `newestPoint`. Subsequent reads from it will return its default value.
-  public mutating func clearNewestPoint() {self._newestPoint = nil}
+  public mutating func clearNewestPoint() {_uniqueStorage()._newestPoint = nil}
 
   /// The number of restore points that are kept.
-  public var pointCount: Int32 = 0
+  public var pointCount: Int32 {
+    get {_storage._pointCount}
+    set {_uniqueStorage()._pointCount = newValue}
+  }
 
   /// Whether the bucket has a point that this cluster has not written. Uploads then stop.
-  public var disputed: Bool = false
+  public var disputed: Bool {
+    get {_storage._disputed}
+    set {_uniqueStorage()._disputed = newValue}
+  }
 
   /// The ids of the clusters that this one was restored from, the latest last.
-  public var ancestors: [String] = []
+  public var ancestors: [String] {
+    get {_storage._ancestors}
+    set {_uniqueStorage()._ancestors = newValue}
+  }
 
   /// Whether this cluster deletes the garbage in the folders of its ancestors.
-  public var ownsAncestors: Bool = false
+  public var ownsAncestors: Bool {
+    get {_storage._ownsAncestors}
+    set {_uniqueStorage()._ownsAncestors = newValue}
+  }
 
   /// The restore that is under way. Absent if there is none.
   public var restore: Cordwood_V1_RestoreProgress {
-    get {_restore ?? Cordwood_V1_RestoreProgress()}
-    set {_restore = newValue}
+    get {_storage._restore ?? Cordwood_V1_RestoreProgress()}
+    set {_uniqueStorage()._restore = newValue}
   }
   /// Returns true if `restore` has been explicitly set.
-  public var hasRestore: Bool {self._restore != nil}
+  public var hasRestore: Bool {_storage._restore != nil}
   /// Clears the value of `restore`. Subsequent reads from it will return its default value.
-  public mutating func clearRestore() {self._restore = nil}
+  public mutating func clearRestore() {_uniqueStorage()._restore = nil}
 
   /// The servers that have responded and use the bucket, by number.
-  public var servers: [Cordwood_V1_RemoteServer] = []
+  public var servers: [Cordwood_V1_RemoteServer] {
+    get {_storage._servers}
+    set {_uniqueStorage()._servers = newValue}
+  }
 
   /// The topics whose new records are not uploaded, sorted by name.
-  public var topicsNotUploaded: [String] = []
+  public var topicsNotUploaded: [String] {
+    get {_storage._topicsNotUploaded}
+    set {_uniqueStorage()._topicsNotUploaded = newValue}
+  }
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
-  fileprivate var _newestPoint: Cordwood_V1_RestorePoint? = nil
-  fileprivate var _restore: Cordwood_V1_RestoreProgress? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// The progress of a restore.
@@ -120,6 +140,9 @@ public nonisolated struct Cordwood_V1_RestoreProgress: Sendable {
 
   /// The number of partitions to build, including those of consumer groups.
   public var partitions: Int32 = 0
+
+  /// The reason why the restore has halted, as text for people. Empty while it goes on.
+  public var obstacle: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -225,6 +248,13 @@ public nonisolated struct Cordwood_V1_RestoreClusterRequest: Sendable {
   /// Whether to begin the restore. Otherwise nothing is changed.
   public var confirmed: Bool = false
 
+  /// Whether to leave out the records of missing and damaged objects. Otherwise such an object
+  /// refuses or halts the restore.
+  public var skipMissing: Bool = false
+
+  /// The `next_check` of the previous response for this point; 0 in the first request.
+  public var checkStart: Int32 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -254,11 +284,151 @@ public nonisolated struct Cordwood_V1_RestoreClusterResponse: Sendable {
   /// The empty topics of this cluster, which the restore deletes.
   public var deletedTopics: [String] = []
 
+  /// The missing records of the partitions that this request has checked.
+  public var missing: [Cordwood_V1_MissingRecords] = []
+
+  /// The `check_start` with which a further request checks the next partitions. Absent after the last.
+  public var nextCheck: Int32 {
+    get {_nextCheck ?? 0}
+    set {_nextCheck = newValue}
+  }
+  /// Returns true if `nextCheck` has been explicitly set.
+  public var hasNextCheck: Bool {self._nextCheck != nil}
+  /// Clears the value of `nextCheck`. Subsequent reads from it will return its default value.
+  public mutating func clearNextCheck() {self._nextCheck = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 
   fileprivate var _point: Cordwood_V1_RestorePoint? = nil
+  fileprivate var _nextCheck: Int32? = nil
+}
+
+/// Records of a restore point whose objects are missing or damaged.
+public nonisolated struct Cordwood_V1_MissingRecords: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The partition, as text for people.
+  public var partition: String = String()
+
+  /// The offset of the first missing record.
+  public var startOffset: Int64 = 0
+
+  /// The offset after the last one.
+  public var endOffset: Int64 = 0
+
+  /// The number of missing offsets between these.
+  public var offsets: Int64 = 0
+
+  /// The first finding, as text for people.
+  public var reason: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A request to abort the restore that is under way.
+public nonisolated struct Cordwood_V1_AbortRestoreRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The response after the abort was recorded.
+public nonisolated struct Cordwood_V1_AbortRestoreResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Whether a restore was under way.
+  public var aborted: Bool = false
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A request to check the next objects of the cluster.
+public nonisolated struct Cordwood_V1_VerifyObjectsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The names of the topics. Empty means all topics, consumer groups and restore points.
+  public var topics: [String] = []
+
+  /// Whether to read and check all bytes. Otherwise the existence and the sizes are checked.
+  public var deep: Bool = false
+
+  /// The `cursor` of the previous response; empty in the first request.
+  public var cursor: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The findings of one part of a verification.
+public nonisolated struct Cordwood_V1_VerifyObjectsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The number of partitions with objects whose check has ended.
+  public var partitions: Int32 = 0
+
+  /// The number of their objects.
+  public var objects: Int64 = 0
+
+  /// The bytes of records that were read.
+  public var readBytes: UInt64 = 0
+
+  /// The partitions with missing or damaged objects. A later part may report one again.
+  public var lost: [Cordwood_V1_LostObjects] = []
+
+  /// The partitions that were not checked, since they have no leader.
+  public var leaderless: [String] = []
+
+  /// The restore points that are missing or damaged, as text for people.
+  public var lostPoints: [String] = []
+
+  /// The `cursor` of the next request. Empty after the last part.
+  public var cursor: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The missing or damaged objects of a partition.
+public nonisolated struct Cordwood_V1_LostObjects: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The partition, as text for people.
+  public var partition: String = String()
+
+  /// The first finding, as text for people.
+  public var reason: String = String()
+
+  /// The offset of the first record that no responding server has on its disk.
+  public var unreadableStartOffset: Int64 = 0
+
+  /// The offset after the last such record; 0 if the disks have all records, which are uploaded again.
+  public var unreadableEndOffset: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
 }
 
 /// A topic of a restore point.
@@ -399,71 +569,123 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
   public static let protoMessageName: String = _protobuf_package + ".RemoteStatus"
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{3}newest_point\0\u{3}point_count\0\u{1}disputed\0\u{1}ancestors\0\u{3}owns_ancestors\0\u{1}restore\0\u{1}servers\0\u{3}topics_not_uploaded\0")
 
+  fileprivate class _StorageClass {
+    var _cluster: String = String()
+    var _newestPoint: Cordwood_V1_RestorePoint? = nil
+    var _pointCount: Int32 = 0
+    var _disputed: Bool = false
+    var _ancestors: [String] = []
+    var _ownsAncestors: Bool = false
+    var _restore: Cordwood_V1_RestoreProgress? = nil
+    var _servers: [Cordwood_V1_RemoteServer] = []
+    var _topicsNotUploaded: [String] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _cluster = source._cluster
+      _newestPoint = source._newestPoint
+      _pointCount = source._pointCount
+      _disputed = source._disputed
+      _ancestors = source._ancestors
+      _ownsAncestors = source._ownsAncestors
+      _restore = source._restore
+      _servers = source._servers
+      _topicsNotUploaded = source._topicsNotUploaded
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.cluster) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._newestPoint) }()
-      case 3: try { try decoder.decodeSingularInt32Field(value: &self.pointCount) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.disputed) }()
-      case 5: try { try decoder.decodeRepeatedStringField(value: &self.ancestors) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.ownsAncestors) }()
-      case 7: try { try decoder.decodeSingularMessageField(value: &self._restore) }()
-      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.servers) }()
-      case 9: try { try decoder.decodeRepeatedStringField(value: &self.topicsNotUploaded) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._cluster) }()
+        case 2: try { try decoder.decodeSingularMessageField(value: &_storage._newestPoint) }()
+        case 3: try { try decoder.decodeSingularInt32Field(value: &_storage._pointCount) }()
+        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._disputed) }()
+        case 5: try { try decoder.decodeRepeatedStringField(value: &_storage._ancestors) }()
+        case 6: try { try decoder.decodeSingularBoolField(value: &_storage._ownsAncestors) }()
+        case 7: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
+        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._servers) }()
+        case 9: try { try decoder.decodeRepeatedStringField(value: &_storage._topicsNotUploaded) }()
+        default: break
+        }
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.cluster.isEmpty {
-      try visitor.visitSingularStringField(value: self.cluster, fieldNumber: 1)
-    }
-    try { if let v = self._newestPoint {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    if self.pointCount != 0 {
-      try visitor.visitSingularInt32Field(value: self.pointCount, fieldNumber: 3)
-    }
-    if self.disputed != false {
-      try visitor.visitSingularBoolField(value: self.disputed, fieldNumber: 4)
-    }
-    if !self.ancestors.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.ancestors, fieldNumber: 5)
-    }
-    if self.ownsAncestors != false {
-      try visitor.visitSingularBoolField(value: self.ownsAncestors, fieldNumber: 6)
-    }
-    try { if let v = self._restore {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
-    } }()
-    if !self.servers.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.servers, fieldNumber: 8)
-    }
-    if !self.topicsNotUploaded.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.topicsNotUploaded, fieldNumber: 9)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._cluster.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._cluster, fieldNumber: 1)
+      }
+      try { if let v = _storage._newestPoint {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+      } }()
+      if _storage._pointCount != 0 {
+        try visitor.visitSingularInt32Field(value: _storage._pointCount, fieldNumber: 3)
+      }
+      if _storage._disputed != false {
+        try visitor.visitSingularBoolField(value: _storage._disputed, fieldNumber: 4)
+      }
+      if !_storage._ancestors.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._ancestors, fieldNumber: 5)
+      }
+      if _storage._ownsAncestors != false {
+        try visitor.visitSingularBoolField(value: _storage._ownsAncestors, fieldNumber: 6)
+      }
+      try { if let v = _storage._restore {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+      } }()
+      if !_storage._servers.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._servers, fieldNumber: 8)
+      }
+      if !_storage._topicsNotUploaded.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._topicsNotUploaded, fieldNumber: 9)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_RemoteStatus, rhs: Cordwood_V1_RemoteStatus) -> Bool {
-    if lhs.cluster != rhs.cluster {return false}
-    if lhs._newestPoint != rhs._newestPoint {return false}
-    if lhs.pointCount != rhs.pointCount {return false}
-    if lhs.disputed != rhs.disputed {return false}
-    if lhs.ancestors != rhs.ancestors {return false}
-    if lhs.ownsAncestors != rhs.ownsAncestors {return false}
-    if lhs._restore != rhs._restore {return false}
-    if lhs.servers != rhs.servers {return false}
-    if lhs.topicsNotUploaded != rhs.topicsNotUploaded {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._cluster != rhs_storage._cluster {return false}
+        if _storage._newestPoint != rhs_storage._newestPoint {return false}
+        if _storage._pointCount != rhs_storage._pointCount {return false}
+        if _storage._disputed != rhs_storage._disputed {return false}
+        if _storage._ancestors != rhs_storage._ancestors {return false}
+        if _storage._ownsAncestors != rhs_storage._ownsAncestors {return false}
+        if _storage._restore != rhs_storage._restore {return false}
+        if _storage._servers != rhs_storage._servers {return false}
+        if _storage._topicsNotUploaded != rhs_storage._topicsNotUploaded {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -471,7 +693,7 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Cordwood_V1_RestoreProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RestoreProgress"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}point\0\u{3}built_partitions\0\u{1}partitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}point\0\u{3}built_partitions\0\u{1}partitions\0\u{1}obstacle\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -483,6 +705,7 @@ nonisolated extension Cordwood_V1_RestoreProgress: SwiftProtobuf.Message, SwiftP
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.point) }()
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.builtPartitions) }()
       case 4: try { try decoder.decodeSingularInt32Field(value: &self.partitions) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.obstacle) }()
       default: break
       }
     }
@@ -501,6 +724,9 @@ nonisolated extension Cordwood_V1_RestoreProgress: SwiftProtobuf.Message, SwiftP
     if self.partitions != 0 {
       try visitor.visitSingularInt32Field(value: self.partitions, fieldNumber: 4)
     }
+    if !self.obstacle.isEmpty {
+      try visitor.visitSingularStringField(value: self.obstacle, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -509,6 +735,7 @@ nonisolated extension Cordwood_V1_RestoreProgress: SwiftProtobuf.Message, SwiftP
     if lhs.point != rhs.point {return false}
     if lhs.builtPartitions != rhs.builtPartitions {return false}
     if lhs.partitions != rhs.partitions {return false}
+    if lhs.obstacle != rhs.obstacle {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -671,7 +898,7 @@ nonisolated extension Cordwood_V1_StoredCluster: SwiftProtobuf.Message, SwiftPro
 
 nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RestoreClusterRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}point\0\u{1}confirmed\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}point\0\u{1}confirmed\0\u{3}skip_missing\0\u{3}check_start\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -682,6 +909,8 @@ nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, 
       case 1: try { try decoder.decodeSingularStringField(value: &self.cluster) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self._point) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.confirmed) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.skipMissing) }()
+      case 5: try { try decoder.decodeSingularInt32Field(value: &self.checkStart) }()
       default: break
       }
     }
@@ -701,6 +930,12 @@ nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, 
     if self.confirmed != false {
       try visitor.visitSingularBoolField(value: self.confirmed, fieldNumber: 3)
     }
+    if self.skipMissing != false {
+      try visitor.visitSingularBoolField(value: self.skipMissing, fieldNumber: 4)
+    }
+    if self.checkStart != 0 {
+      try visitor.visitSingularInt32Field(value: self.checkStart, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -708,6 +943,8 @@ nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, 
     if lhs.cluster != rhs.cluster {return false}
     if lhs._point != rhs._point {return false}
     if lhs.confirmed != rhs.confirmed {return false}
+    if lhs.skipMissing != rhs.skipMissing {return false}
+    if lhs.checkStart != rhs.checkStart {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -715,7 +952,7 @@ nonisolated extension Cordwood_V1_RestoreClusterRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RestoreClusterResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}point\0\u{1}topics\0\u{3}deleted_topics\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}point\0\u{1}topics\0\u{3}deleted_topics\0\u{1}missing\0\u{3}next_check\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -726,6 +963,8 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
       case 1: try { try decoder.decodeSingularMessageField(value: &self._point) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.topics) }()
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.deletedTopics) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.missing) }()
+      case 5: try { try decoder.decodeSingularInt32Field(value: &self._nextCheck) }()
       default: break
       }
     }
@@ -745,6 +984,12 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
     if !self.deletedTopics.isEmpty {
       try visitor.visitRepeatedStringField(value: self.deletedTopics, fieldNumber: 3)
     }
+    if !self.missing.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.missing, fieldNumber: 4)
+    }
+    try { if let v = self._nextCheck {
+      try visitor.visitSingularInt32Field(value: v, fieldNumber: 5)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -752,6 +997,252 @@ nonisolated extension Cordwood_V1_RestoreClusterResponse: SwiftProtobuf.Message,
     if lhs._point != rhs._point {return false}
     if lhs.topics != rhs.topics {return false}
     if lhs.deletedTopics != rhs.deletedTopics {return false}
+    if lhs.missing != rhs.missing {return false}
+    if lhs._nextCheck != rhs._nextCheck {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MissingRecords: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MissingRecords"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{3}start_offset\0\u{3}end_offset\0\u{1}offsets\0\u{1}reason\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.partition) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.startOffset) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.endOffset) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.offsets) }()
+      case 5: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.partition.isEmpty {
+      try visitor.visitSingularStringField(value: self.partition, fieldNumber: 1)
+    }
+    if self.startOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.startOffset, fieldNumber: 2)
+    }
+    if self.endOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.endOffset, fieldNumber: 3)
+    }
+    if self.offsets != 0 {
+      try visitor.visitSingularInt64Field(value: self.offsets, fieldNumber: 4)
+    }
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 5)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MissingRecords, rhs: Cordwood_V1_MissingRecords) -> Bool {
+    if lhs.partition != rhs.partition {return false}
+    if lhs.startOffset != rhs.startOffset {return false}
+    if lhs.endOffset != rhs.endOffset {return false}
+    if lhs.offsets != rhs.offsets {return false}
+    if lhs.reason != rhs.reason {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AbortRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AbortRestoreRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_AbortRestoreRequest, rhs: Cordwood_V1_AbortRestoreRequest) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AbortRestoreResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AbortRestoreResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}aborted\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.aborted) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.aborted != false {
+      try visitor.visitSingularBoolField(value: self.aborted, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_AbortRestoreResponse, rhs: Cordwood_V1_AbortRestoreResponse) -> Bool {
+    if lhs.aborted != rhs.aborted {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_VerifyObjectsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".VerifyObjectsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}deep\0\u{1}cursor\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.topics) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.deep) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.cursor) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topics.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.topics, fieldNumber: 1)
+    }
+    if self.deep != false {
+      try visitor.visitSingularBoolField(value: self.deep, fieldNumber: 2)
+    }
+    if !self.cursor.isEmpty {
+      try visitor.visitSingularStringField(value: self.cursor, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_VerifyObjectsRequest, rhs: Cordwood_V1_VerifyObjectsRequest) -> Bool {
+    if lhs.topics != rhs.topics {return false}
+    if lhs.deep != rhs.deep {return false}
+    if lhs.cursor != rhs.cursor {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_VerifyObjectsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".VerifyObjectsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partitions\0\u{1}objects\0\u{3}read_bytes\0\u{1}lost\0\u{1}leaderless\0\u{3}lost_points\0\u{1}cursor\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt32Field(value: &self.partitions) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.objects) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.readBytes) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.lost) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.leaderless) }()
+      case 6: try { try decoder.decodeRepeatedStringField(value: &self.lostPoints) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.cursor) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.partitions != 0 {
+      try visitor.visitSingularInt32Field(value: self.partitions, fieldNumber: 1)
+    }
+    if self.objects != 0 {
+      try visitor.visitSingularInt64Field(value: self.objects, fieldNumber: 2)
+    }
+    if self.readBytes != 0 {
+      try visitor.visitSingularUInt64Field(value: self.readBytes, fieldNumber: 3)
+    }
+    if !self.lost.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.lost, fieldNumber: 4)
+    }
+    if !self.leaderless.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.leaderless, fieldNumber: 5)
+    }
+    if !self.lostPoints.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.lostPoints, fieldNumber: 6)
+    }
+    if !self.cursor.isEmpty {
+      try visitor.visitSingularStringField(value: self.cursor, fieldNumber: 7)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_VerifyObjectsResponse, rhs: Cordwood_V1_VerifyObjectsResponse) -> Bool {
+    if lhs.partitions != rhs.partitions {return false}
+    if lhs.objects != rhs.objects {return false}
+    if lhs.readBytes != rhs.readBytes {return false}
+    if lhs.lost != rhs.lost {return false}
+    if lhs.leaderless != rhs.leaderless {return false}
+    if lhs.lostPoints != rhs.lostPoints {return false}
+    if lhs.cursor != rhs.cursor {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_LostObjects: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".LostObjects"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}reason\0\u{3}unreadable_start_offset\0\u{3}unreadable_end_offset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.partition) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.reason) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.unreadableStartOffset) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.unreadableEndOffset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.partition.isEmpty {
+      try visitor.visitSingularStringField(value: self.partition, fieldNumber: 1)
+    }
+    if !self.reason.isEmpty {
+      try visitor.visitSingularStringField(value: self.reason, fieldNumber: 2)
+    }
+    if self.unreadableStartOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.unreadableStartOffset, fieldNumber: 3)
+    }
+    if self.unreadableEndOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.unreadableEndOffset, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_LostObjects, rhs: Cordwood_V1_LostObjects) -> Bool {
+    if lhs.partition != rhs.partition {return false}
+    if lhs.reason != rhs.reason {return false}
+    if lhs.unreadableStartOffset != rhs.unreadableStartOffset {return false}
+    if lhs.unreadableEndOffset != rhs.unreadableEndOffset {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

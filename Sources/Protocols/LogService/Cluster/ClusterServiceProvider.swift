@@ -232,11 +232,40 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             let point = message.hasPoint ? message.point : nil
             let change = AuditChange(
                 "restore cluster \(message.cluster)" + (point.map { " from point \($0)" } ?? "")
+                    + (message.skipMissing ? " without missing objects" : "")
             ).dryRun(!message.confirmed)
             let admin = try admin(for: change, request.metadata, context)
-            let plan = try await admin.restore(
-                StoreID(cluster: message.cluster), point: point, isConfirmed: message.confirmed)
-            return Cordwood_V1_RestoreClusterResponse(plan, at: admin.wallTime)
+            var restore = RestoreRequest(
+                try StoreID(cluster: message.cluster), point: point, isConfirmed: message.confirmed)
+            (restore.skipsMissing, restore.checkStart) = (
+                message.skipMissing, Int(message.checkStart)
+            )
+            return Cordwood_V1_RestoreClusterResponse(
+                try await admin.restore(restore), at: admin.wallTime)
+        }
+    }
+
+    func abortRestore(
+        request: ServerRequest<Cordwood_V1_AbortRestoreRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_AbortRestoreResponse> {
+        try await answer {
+            let admin = try admin(for: AuditChange("abort restore"), request.metadata, context)
+            let isAborted = try await admin.abortRestore()
+            return .with { $0.aborted = isAborted }
+        }
+    }
+
+    func verifyObjects(
+        request: ServerRequest<Cordwood_V1_VerifyObjectsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_VerifyObjectsResponse> {
+        try await answer {
+            let message = request.message
+            let change = AuditChange("verify objects").dryRun(!message.cursor.isEmpty)
+            let admin = try admin(for: change, request.metadata, context)
+            let report = try await admin.verifyObjects(
+                of: message.topics, from: try ArchiveVerifier.Cursor(text: message.cursor),
+                isDeep: message.deep)
+            return Cordwood_V1_VerifyObjectsResponse(report)
         }
     }
 

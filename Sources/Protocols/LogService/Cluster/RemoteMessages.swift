@@ -52,6 +52,7 @@ extension Cordwood_V1_RemoteStatus {
         (restore.cluster, restore.point) = (restoration.source.text, restoration.point.number)
         restore.builtPartitions = Int32(clamping: restoration.builtCount)
         restore.partitions = Int32(clamping: restoration.seeds.count)
+        restore.obstacle = restoration.obstacle ?? ""
     }
 }
 
@@ -71,11 +72,36 @@ extension Cordwood_V1_RestoreClusterResponse {
         self.init()
         point = .init(plan.point, at: now)
         deletedTopics = plan.deletedTopics
+        if let next = plan.nextCheck { nextCheck = Int32(clamping: next) }
+        missing = plan.losses.map { loss in
+            .with {
+                ($0.partition, $0.reason, $0.offsets) = (loss.log, loss.reason, loss.offsetCount)
+                ($0.startOffset, $0.endOffset) = (loss.offsets.lowerBound, loss.offsets.upperBound)
+            }
+        }
         topics = plan.topics.map { topic in
             .with {
                 ($0.name, $0.offsets) = (topic.name, topic.offsetCount)
                 $0.partitions = Int32(clamping: topic.partitionCount)
                 if let time = topic.time { $0.timeMs = time }
+            }
+        }
+    }
+}
+
+extension Cordwood_V1_VerifyObjectsResponse {
+    init(_ report: ArchiveVerifier.Report) {
+        self.init()
+        (partitions, objects) = (Int32(clamping: report.logCount), Int64(report.objectCount))
+        (readBytes, leaderless, lostPoints) = (
+            report.readSize, report.leaderless, report.pointFlaws
+        )
+        cursor = report.next?.text ?? ""
+        lost = report.losses.map { name, loss in
+            .with {
+                ($0.partition, $0.reason) = (name, loss.reason)
+                $0.unreadableStartOffset = loss.unreadable?.lowerBound ?? 0
+                $0.unreadableEndOffset = loss.unreadable?.upperBound ?? 0
             }
         }
     }

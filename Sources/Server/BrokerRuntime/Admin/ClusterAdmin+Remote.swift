@@ -28,12 +28,29 @@ extension ClusterAdmin {
     }
 
     /// Says what a point brings back, and begins to restore it if that is confirmed.
-    package func restore(
-        _ cluster: StoreID, point: UInt64?, isConfirmed: Bool
-    ) async throws(Fault) -> RestorePlan {
+    package func restore(_ request: RestoreRequest) async throws(Fault) -> RestorePlan {
+        let plan = try await control.request { node, completion throws(Fault) in
+            try node.remote.restore(request, then: completion)
+        }
+        if request.isConfirmed { await control.awaitEffect() }
+        return plan
+    }
+
+    /// Ends the restore that is under way; returns whether there was one.
+    package func abortRestore() async throws(Fault) -> Bool {
+        let isAborted = try await control.request { node, completion throws(Fault) in
+            try node.remote.abortRestore(then: completion)
+        }
+        await control.awaitEffect()
+        return isAborted
+    }
+
+    /// Checks the objects of the next logs, and records the findings.
+    package func verifyObjects(
+        of topics: [String], from cursor: ArchiveVerifier.Cursor?, isDeep: Bool
+    ) async throws(Fault) -> ArchiveVerifier.Report {
         try await control.request { node, completion throws(Fault) in
-            try node.remote.restore(
-                cluster, point: point, isConfirmed: isConfirmed, then: completion)
+            try node.verifier.verify(topics, from: cursor, isDeep: isDeep, then: completion)
         }
     }
 }

@@ -102,7 +102,7 @@ struct ScrubJob: BackgroundJob {
                 let read = logs.first(where: { $0.partition === partition })?.snapshot,
                 log.log.hasStore(path, of: read)
             else { continue }
-            if thread.host.archiver.evict(store: path, of: partition.group) { continue }
+            if thread.host.archiver.evictor.evict(store: path, of: partition.group) { continue }
             if log.replica.hasCopies {
                 thread.host.repairs.suspect(partition.group, store: path)
             } else if case .damaged(let damage) = error {

@@ -5,6 +5,7 @@ internal import CommitLog
 internal import Disk
 internal import Faults
 internal import HostCore
+internal import Records
 internal import Synchronization
 
 /// A run of failed reads of a partition, during which its readers wait for a repair.
@@ -52,7 +53,11 @@ extension Partition {
                 defer { published.remoteDamage = damage }
                 return published.remoteDamage != damage
             }
-            if isNew { disk.observe(.objectLost(self, damage)) }
+            if isNew {
+                disk.observe(.objectLost(self, damage))
+                let offsets = Offset(damage.offsets.lowerBound)..<Offset(damage.offsets.upperBound)
+                shard.submit(.checkArchive(SuspectArchive(group, offsets: offsets)))
+            }
             return Fault(error, of: name)
         }
         let now = disk.clock.monotonic()

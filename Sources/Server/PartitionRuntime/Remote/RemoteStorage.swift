@@ -39,9 +39,10 @@ package final class RemoteStorage: Sendable {
     private static let failureTime: Int64 = 30_000
 
     package let access: Access
-    /// The threads for the tasks of the control plane: a round, a sweep, a restore and a request.
-    package let controllers = JobPool(threadCount: 4)
+    /// The threads for the tasks of the control plane: a round, a sweep, an audit, a restore, a request.
+    package let controllers = JobPool(threadCount: 5)
     let uploaders = JobPool(threadCount: ReplicaArchiver.uploadsMax)
+    let confirmers = JobPool(threadCount: ReplicaEvictor.checksMax)
     let readers = JobPool(threadCount: readerCount)
     let cache: ObjectCache
     let fetches: RemoteFetches
@@ -78,6 +79,6 @@ package final class RemoteStorage: Sendable {
 
     /// Ends the threads, after the access is closed.
     func join() {
-        for pool in [controllers, uploaders, readers, cache.loaders] { pool.close() }
+        for pool in [controllers, uploaders, confirmers, readers, cache.loaders] { pool.close() }
     }
 }

@@ -58,7 +58,12 @@ extension LogThread {
     }
 
     private func run(_ job: ShardJob, for partition: Partition?) {
-        let pool = if case .upload = job { disk.remote?.uploaders } else { disk.syncers }
+        let pool =
+            switch job {
+            case .upload: disk.remote?.uploaders
+            case .confirm: disk.remote?.confirmers
+            default: disk.syncers
+            }
         shard.runInBackground(in: pool) { [disk] in
             let ended = job.run(
                 in: disk.directory, now: disk.clock.now, seed: .random(in: .min ... .max))

@@ -40,6 +40,8 @@ struct LogThread {
         case rebuildIndex(of: Partition, segment: Offset)
         /// A read has failed in the store with this path.
         case check(Partition, store: String)
+        /// A read has found an object missing or damaged.
+        case checkArchive(SuspectArchive)
         /// Take ownership of a log.
         case adopt(Handover)
         /// Send a permit to a shard; for the shard with the metadata log.
@@ -161,6 +163,7 @@ struct LogThread {
             rebuildIndex(of: partition, segment: segment)
         case .check(let partition, let path):
             if log(of: partition) != nil { host.suspect(partition.group, store: path) }
+        case .checkArchive(let archive): host.archiver.suspect(archive)
         case .adopt(let handover): loop.adopt(handover.log)
         case .issuePermit(let applicant): loop.issuePermit { applicant.submit(.permit($0)) }
         case .permit(let permit): loop.receive(permit)
@@ -224,7 +227,7 @@ struct LogThread {
             disk.remote?.fetches.advance()
             disk.remote?.isOwn.store(host.archiver.ownsBucket, ordering: .relaxed)
         }
-        host.archiver.isShortOfSpace = disk.state != .ok
+        host.archiver.evictor.isShortOfSpace = disk.state != .ok
         wal.look()
         noteDisk()
         let active = loop.tend()

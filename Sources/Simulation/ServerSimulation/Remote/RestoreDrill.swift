@@ -50,7 +50,8 @@ final class RestoreDrill {
             state.remote.restoration == nil || random.happens(percent: 5)
         else { return }
         world.request("restore", &random) { node, done throws(Fault) in
-            try node.remote.restore(cluster, point: nil, isConfirmed: true, then: done)
+            try node.remote.restore(
+                RestoreRequest(cluster, point: nil, isConfirmed: true), then: done)
         } reply: { (_: Result<RestorePlan, Fault>) in
         }
     }

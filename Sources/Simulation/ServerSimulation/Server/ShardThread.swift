@@ -292,6 +292,14 @@ final class ShardThread {
                     $0.issuePermit { [self] permit in submit { $0.receive(permit) } }
                 }
             case .run(let job, _):
+                if case .confirm = job, let store = world.store {
+                    store.perform(at: process) { [self] in
+                        run(job)
+                    } then: { [self] ended in
+                        submit { $0.end(ended) }
+                    }
+                    continue
+                }
                 guard case .upload(let step) = job, let store = world.store else {
                     inBackground({ [self] in run(job) }, then: { $0.end($1) })
                     continue
@@ -387,7 +395,7 @@ final class ShardThread {
     private func look(at loop: Loop) {
         let (host, isFull) = (loop.host, process.machine.isDiskFull)
         host.node.writeAheadLog?.isShortOfSpace = isFull
-        host.archiver.isShortOfSpace = isFull
+        host.archiver.evictor.isShortOfSpace = isFull
         if process.machine.isDamaged, process.random.happens(percent: 30) { scrub(host) }
         _ = loop.tend()
         performOutputs(of: loop)

@@ -14,6 +14,13 @@ extension Log {
     /// The committed state of the archive; `nil` if nothing was ever uploaded.
     package var archive: ArchiveState? { committedArchive?.state }
 
+    /// The committed state from the log start on; `nil` without one, or if its objects are to be deleted.
+    package var retainedArchive: ArchiveState? {
+        guard var state = archive, settings.archive.mode != .deleting else { return nil }
+        state.start = max(state.start, logStartOffset)
+        return state
+    }
+
     /// The serial of the latest manifest, committed or not.
     package var latestManifest: ObjectReference.Serial? {
         archiveEntries.last?.state.manifest.serial
@@ -143,35 +150,44 @@ extension Log {
         }.count
     }
 
-    /// Evicts the segments that exceed the local retention settings.
-    package func evictExpired(_ limits: EvictionLimits, now: Timestamp) {
+    /// The offset after the segments that exceed the local retention settings; `nil` if none does.
+    package func expiredLocalEnd(_ limits: EvictionLimits, now: Timestamp) -> Offset? {
         let archive = settings.archive
-        guard archive.localAge != nil || archive.localSize != nil else { return }
+        guard archive.localAge != nil || archive.localSize != nil else { return nil }
         var kept = size
         let expired = (0..<evictableCount(limits, now: now)).prefix { number in
             kept -= closed[number].size
             let age = now.milliseconds(since: newestTime(of: number, now))
             return age > archive.localAge ?? .max || archive.localSize.map { kept >= $0 } ?? false
         }
-        if let last = expired.last { moveLogStart(to: header(after: last).baseOffset) }
+        return evictionEnd(ofFirst: expired.count)
     }
 
-    /// The time of the newest record of the first segment, if that may be evicted.
-    package func evictableTime(_ limits: EvictionLimits, now: Timestamp) -> Timestamp? {
-        evictableCount(limits, now: now) > 0 ? newestTime(of: 0, now) : nil
+    /// The leading segments that may be evicted: the time of the newest record, and the end offset.
+    package func evictableSegments(_ limits: EvictionLimits, now: Timestamp) -> [(
+        time: Timestamp, end: Offset
+    )] {
+        (0..<min(evictableCount(limits, now: now), Self.evictionCountMax)).map {
+            (newestTime(of: $0, now), header(after: $0).baseOffset)
+        }
     }
 
-    /// Evicts the first segment, which has an ``evictableTime(_:now:)``.
-    package func evictFirst() {
-        precondition(archivedCount > 0, "the first segment is not archived")
-        moveLogStart(to: header(after: 0).baseOffset)
+    /// The offset of the next eviction towards the end of a store; `nil` unless the store is archived.
+    package func evictionEnd(throughStore path: String) -> Offset? {
+        closed[..<archivedCount].firstIndex { $0.store.path == path }
+            .flatMap { evictionEnd(ofFirst: $0 + 1) }
     }
 
-    /// Evicts a damaged store and those before it, if the archive has them; returns whether it has.
-    package func evict(throughStore path: String) -> Bool {
-        guard let number = closed[..<archivedCount].firstIndex(where: { $0.store.path == path })
-        else { return false }
-        moveLogStart(to: header(after: number).baseOffset)
-        return true
+    /// The most segments of one eviction, so that the confirmation of their objects is recent.
+    private static let evictionCountMax = 16
+
+    private func evictionEnd(ofFirst count: Int) -> Offset? {
+        count > 0 ? header(after: min(count, Self.evictionCountMax) - 1).baseOffset : nil
+    }
+
+    /// Evicts the archived segments before an offset, whose objects the caller has just confirmed.
+    package func evict(before offset: Offset) {
+        let count = (0..<archivedCount).partitionPoint { header(after: $0).baseOffset <= offset }
+        if count > 0 { moveLogStart(to: header(after: count - 1).baseOffset) }
     }
 }

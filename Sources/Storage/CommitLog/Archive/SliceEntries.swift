@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import Bytes
 package import Disk
 package import Records
 
@@ -45,13 +44,10 @@ package struct SliceEntries {
         let start = scanner.position - UInt64(frame.payloadLength)
         var entry: LogEntry?
         if frame.kind == .gap || frame.kind == .skip {
-            entry = LogEntry(
-                term: frame.kind == .gap ? term : frame.term, kind: .skip,
-                baseOffset: position.offset,
-                recordCount: after.offset.distance(from: position.offset),
-                maxTimestamp: Timestamp(
-                    rawValue: Int64(after.index.distance(from: position.index))),
-                payloadChecksum: CRC32C.checksum([]), payload: EntryBytes(copying: []))
+            entry = .skip(
+                span: after.index.distance(from: position.index), from: position.offset,
+                count: after.offset.distance(from: position.offset),
+                term: frame.kind == .gap ? term : frame.term)
         } else {
             entry = try onDisk { () throws(FileError) in
                 try unsafe scanner.withBytes(at: start, count: frame.payloadLength) {

@@ -26,6 +26,20 @@ package struct SliceFooter: Sendable {
 
     init(_ header: StoreHeader) { self.header = header }
 
+    /// Finds the footer at the end of some bytes; returns it with its size.
+    package static func find(atEndOf bytes: [UInt8]) -> (footer: SliceFooter, size: Int)? {
+        var magic: [UInt8] = []
+        magic.appendBigEndian(magicValue)
+        for start in bytes.indices.reversed()
+        where bytes[start] == magic[0] && bytes[start...].starts(with: magic) {
+            var reader = ByteReader(Array(bytes[start...]))
+            // The magic value may also be part of an index entry.
+            guard let footer = try? SliceFooter(&reader), reader.isAtEnd else { continue }
+            return (footer, bytes.count - start)
+        }
+        return nil
+    }
+
     /// The block in which a read of an offset begins.
     package func block(of offset: Int64) -> Int {
         let hit = index.view.entry(atOrBefore: offset - header.baseOffset.rawValue)

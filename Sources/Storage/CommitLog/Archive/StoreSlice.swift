@@ -18,6 +18,14 @@ package struct StoreSlice: Sendable {
     /// The most entries of an object's index.
     private static let indexCountMax: UInt64 = 4096
 
+    /// The part of the slice with some entries; `nil` if it has none of them.
+    func clamped(to entries: Range<LogPosition>) -> StoreSlice? {
+        let (first, end) = (max(entries.lowerBound, first), min(entries.upperBound, end))
+        guard first < end else { return nil }
+        return StoreSlice(
+            segment: segment, first: first, end: end, newestTime: newestTime, aborted: aborted)
+    }
+
     /// Reads and checks all frames; blocks on the disk.
     ///
     /// - Throws: ``LogError/damaged(_:)`` unless the frames are valid, and exactly the slice's entries.

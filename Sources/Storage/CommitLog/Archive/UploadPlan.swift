@@ -9,22 +9,45 @@ package struct UploadPlan: Sendable {
     package let base: ArchiveState?
     /// The log start offset; objects before it leave the manifest.
     package let start: Offset
-    package let segments: [StoreSlice]
+    package private(set) var segments: [StoreSlice]
     package let end: LogPosition
     /// Whether the tail objects of the base stay, as far as they reach beyond the end.
-    package let keepsTail: Bool
-    package let tail: [StoreSlice]
-    package let tailEnd: LogPosition
+    package private(set) var keepsTail: Bool
+    package private(set) var tail: [StoreSlice]
+    package private(set) var tailEnd: LogPosition
     /// Whether the archive then has all entries that are committed now.
     package let isWhole: Bool
 
     /// Whether the base's manifest lists an object that stays.
     package var needsManifest: Bool { keepsTail || base.map { start < $0.end.offset } ?? false }
+
+    /// Whether the upload has segments beyond the base's end.
+    package var addsSegments: Bool { segments.contains { $0.end > base?.end ?? $0.first } }
+
+    /// A plan of the same state, without uploads.
+    package static func keeping(_ state: ArchiveState) -> UploadPlan {
+        UploadPlan(
+            base: state, start: state.start, segments: [], end: state.end,
+            keepsTail: state.tailEnd > state.end,
+            tail: [], tailEnd: state.tailEnd, isWhole: false)
+    }
+
+    /// Narrows a plan of ``Log/planMending(withTail:now:)`` to the objects that are lost.
+    ///
+    /// - Returns: Whether the disk has more lost entries than one upload takes.
+    package mutating func narrow(to lost: [Range<LogPosition>], replacesTail: Bool) -> Bool {
+        let wanted = lost.flatMap { entries in segments.compactMap { $0.clamped(to: entries) } }
+        segments = Array(wanted.prefix(Log.uploadCountMax))
+        if !replacesTail, let base {
+            (keepsTail, tail, tailEnd) = (base.tailEnd > end, [], max(base.tailEnd, end))
+        }
+        return wanted.count > segments.count
+    }
 }
 
 extension Log {
     /// The most segments of one upload, so that a backlog is committed in parts.
-    private static let uploadCountMax = 8
+    static let uploadCountMax = 8
 
     /// The position from which entries are in no segment object, and in the files.
     private var untiered: LogPosition {
@@ -79,16 +102,14 @@ extension Log {
 
     /// Plans an upload; `nil` while the log cannot have one.
     ///
-    /// - Parameters:
-    ///   - withTail: Whether to upload all committed entries.
-    ///   - distrustsTail: Whether the tail objects so far cannot be found.
-    package func planUpload(withTail: Bool, distrustsTail: Bool, now: Timestamp) -> UploadPlan? {
+    /// - Parameter withTail: Whether to upload all committed entries.
+    package func planUpload(withTail: Bool, now: Timestamp) -> UploadPlan? {
         guard state == .open, regions.isEmpty, isArchiveSettled else { return nil }
         let (due, first) = (uploadable, untiered)
         let end = due.prefix(Self.uploadCountMax).last.map { header(after: $0).start } ?? first
         let isWhole = withTail && due.count <= Self.uploadCountMax
         var tailStart = end
-        if let archive, archive.tailEnd > end, archive.tailSize > 0, !distrustsTail,
+        if let archive, archive.tailEnd > end, archive.tailSize > 0,
             !(isWhole && isTailOutdated), settings.archive.mode != .deleting
         {
             tailStart = archive.tailEnd
@@ -100,6 +121,23 @@ extension Log {
             segments: slices(first..<end, isTail: false, now: now), end: end,
             keepsTail: tailStart > end, tail: slices(tailStart..<tailEnd, isTail: true, now: now),
             tailEnd: tailEnd, isWhole: isWhole)
+    }
+
+    /// Plans to upload again all archived entries that the disk has; `nil` while the log cannot.
+    ///
+    /// - Parameter withTail: Whether a new tail may have entries beyond the present one.
+    package func planMending(withTail: Bool, now: Timestamp) -> UploadPlan? {
+        guard state == .open, regions.isEmpty, isArchiveSettled, let archive else { return nil }
+        let (first, end) = (LogPosition(index: firstIndex, offset: startOffset), untiered)
+        // Compaction may have merged the entries on both sides of the tail's end.
+        let tailEnd =
+            withTail || settings.compaction != nil
+            ? LogPosition(index: commitIndex.next, offset: highWatermark)
+            : max(archive.tailEnd, end)
+        return UploadPlan(
+            base: archive, start: logStartOffset,
+            segments: slices(first..<end, isTail: false, now: now), end: end, keepsTail: false,
+            tail: slices(end..<tailEnd, isTail: true, now: now), tailEnd: tailEnd, isWhole: false)
     }
 
     /// The time from which the age of a segment's object is measured for good.

@@ -18,7 +18,9 @@ struct TailReaderTests {
                 after: end.index.previous, term: Term(1), offset: end.offset, configuration: [],
                 now: ArchiveHarness.now)
         }
-        var reader = try TailReader(archive)
+        let inventory = try harness.inspection().run(harness.bucket)
+        if let flaw = inventory.flaw { throw BucketError(.missingObject, flaw) }
+        var reader = TailReader(inventory, in: harness.bucket)
         while case let entries = try reader.next(), !entries.isEmpty {
             let neutral = entries.map {
                 $0.kind == .state ? LogEntry(.noOp, term: $0.term, baseOffset: $0.baseOffset) : $0

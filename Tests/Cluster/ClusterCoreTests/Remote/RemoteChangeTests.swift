@@ -87,6 +87,57 @@ struct RemoteChangeTests {
         refuse(.finish(attempt: 1, imported: source), .begin(attempt: 2, restoration))
     }
 
+    @Test("halt and abort a restore, whose folders are then obsolete") mutating func aborting() {
+        var skipping = restoration
+        skipping.skipsMissing = true
+        accept(
+            .begin(attempt: 1, skipping), .halt(attempt: 1, reason: "a"),
+            .halt(attempt: 1, reason: "b"))
+        #expect(state.remote.restoration?.obstacle == "a")
+        refuse(.abort(attempt: 2), .halt(attempt: 2, reason: "c"))
+        accept(.abort(attempt: 1))
+        refuse(.abort(attempt: 1), .built(attempt: 1, seeds: [0]))
+        #expect(
+            [2, 3].map { state.remote.aborted.hasBuilt(topic, assignment: $0) } == [true, false])
+        #expect(!state.decide(creation("late", id: TopicID(high: 0, low: 7))).isRefused)
+    }
+
+    @Test("keep the replicas of a partition whose restore is aborted")
+    mutating func abortingRecovery() {
+        state.apply(creation("orders", id: topic))
+        var recovery = restoration
+        recovery.importsState = false
+        accept(.begin(attempt: 1, recovery), .abort(attempt: 1))
+        let placement = state.topics[0].placements[0]
+        #expect(
+            placement.replicas.map(\.server) == [1] && placement.assignment == 2
+                && placement.isSettled)
+        #expect(!state.remote.aborted.hasBuilt(topic, assignment: 1))
+    }
+
+    @Test("remember lost objects until a check finds the log intact") mutating func findings() {
+        var loss = ArchiveLoss(log: LogID(topic: topic, partition: 1), reason: "r")
+        (loss.keeper, loss.unreadable, loss.silentServers) = (2, 3..<4, [6])
+        loss.damaged = [.init(random: 7, block: 8)]
+        let other = ArchiveLoss(log: LogID(topic: topic, partition: 0), reason: "s")
+        accept(.findings([loss], intact: []), .findings([other], intact: []))
+        #expect(state.remote.losses == [other, loss])
+        accept(.findings([], intact: [other.log]))
+        #expect(state.remote.loss(of: loss.log) == loss && state.remote.loss(of: other.log) == nil)
+
+        let id: [UInt8] = Array(repeating: 0, count: 15) + [5]
+        let fields: [[UInt8]] = [
+            [1, 120, 0, 0, 0, 1], id, [0, 0, 0, 1], [0, 1, 114], [0, 0, 0, 2],
+            [0, 0, 0, 0, 0, 0, 0, 3], [0, 0, 0, 0, 0, 0, 0, 4], [0, 0, 0, 1, 0, 0, 0, 6],
+            [0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 8], [0, 0, 0, 1], id, [0, 0, 0, 0],
+        ]
+        #expect(
+            ClusterEvent(.findings([loss], intact: [other.log])).encoded == Array(fields.joined()))
+        #expect(
+            ClusterEvent(.halt(attempt: 1, reason: "r")).encoded == [1, 126, 0, 0, 0, 1, 0, 1, 114])
+        #expect(ClusterEvent(.abort(attempt: 1)).encoded == [1, 127, 0, 0, 0, 1])
+    }
+
     @Test("import nothing into a cluster that has issued producer ids") mutating func used() {
         state.apply(.producerIDsReserved(upTo: 1000))
         refuse(.begin(attempt: 1, restoration))

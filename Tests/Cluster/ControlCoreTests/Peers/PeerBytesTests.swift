@@ -67,6 +67,18 @@ struct PeerBytesTests {
         )
     }
 
+    @Test func archiveStates() {
+        let log = LogID(topic: TopicID(high: 1, low: .max), partition: 7)
+        #expect(
+            ArchiveStatesCall.kind.rawValue == 34 && LogID.standaloneGroups.group == .consumerGroups
+        )
+        check(ArchiveStatesCall(logs: [log]), narrowGroup)
+        let holding = ArchiveHolding(log: log, leads: true, localStart: Offset(5), state: nil)
+        check(
+            ArchiveStatesCall.Response(holdings: [holding]), "\(narrowGroup) 01 0000000000000005 00"
+        )
+    }
+
     @Test func admit() {
         let start = ServerStart(
             incarnation: 2, mark: 3, peersAddress: "p", grpcAddress: "g", kafkaAddress: "k",

@@ -31,7 +31,7 @@ struct ArchivingTests {
 
     private func upload() throws -> Upload {
         let log = try #require(harness.replica(leader)).log
-        let plan = try #require(log.planUpload(withTail: false, distrustsTail: false, now: .none))
+        let plan = try #require(log.planUpload(withTail: false, now: .none))
         var manifest = ObjectReference(
             serial: .init(term: log.term, sequence: log.lastIndex.rawValue), cluster: 5, random: 1)
         manifest.describe([1])
@@ -76,7 +76,7 @@ struct ArchivingTests {
         #expect(try commit(upload(), at: leader))
         harness.run(ticks: 4)
         let replica = try #require(harness.replica(leader))
-        harness.turn(leader) { while $0.evictOldest(of: [replica]) {} }
+        harness.turn(leader) { $0.evict(before: replica.log.highWatermark, from: replica) }
         try harness.start(follower)
         harness.run(ticks: 40)
         let log = try #require(harness.replica(follower)).log

@@ -179,6 +179,10 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_BalanceReplicasRequest())
         case "cordwood.v1.ClusterService/ListRestorePoints":
             .cluster(.describe, Cordwood_V1_ListRestorePointsRequest())
+        case "cordwood.v1.ClusterService/AbortRestore":
+            .cluster(.alter, Cordwood_V1_AbortRestoreRequest())
+        case "cordwood.v1.ClusterService/VerifyObjects":
+            .cluster(.alter, Cordwood_V1_VerifyObjectsRequest())
         case "cordwood.v1.ClusterService/RestoreCluster":
             .cluster(.alter, Cordwood_V1_RestoreClusterRequest())
         case "cordwood.v1.ClusterService/AdoptBucket":

@@ -36,7 +36,7 @@ struct EvictionTests {
     /// Appends the state after an upload of the closed segments, and returns its tiered end.
     @discardableResult
     private func archive(_ log: Log) throws -> Offset {
-        let plan = try #require(log.planUpload(withTail: false, distrustsTail: false, now: now))
+        let plan = try #require(log.planUpload(withTail: false, now: now))
         var manifest = ObjectReference(
             serial: .init(term: log.term, sequence: log.lastIndex.rawValue), cluster: 1, random: 2)
         manifest.describe([1])
@@ -49,7 +49,10 @@ struct EvictionTests {
     private func evict(_ log: Log, _ limits: Log.EvictionLimits? = nil, after time: Int64 = 0)
         -> Offset
     {
-        log.evictExpired(limits ?? unlimited, now: Timestamp(milliseconds: now.rawValue + time))
+        let now = Timestamp(milliseconds: now.rawValue + time)
+        while let end = log.expiredLocalEnd(limits ?? unlimited, now: now) {
+            log.evict(before: end)
+        }
         log.checkInvariants()
         return log.localStart
     }
@@ -109,7 +112,7 @@ struct EvictionTests {
             try? {
                 try archive(log)
                 try settle(log)
-                log.evictExpired(unlimited, now: now)
+                if let end = log.expiredLocalEnd(unlimited, now: now) { log.evict(before: end) }
                 try log.sync()
                 try log.takeRemoval()?.run().get()
             }()

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import ClusterCore
+package import CommitLog
+package import Records
+
+/// Compares one state of a log's archive with the bucket.
+///
+/// ```
+/// read manifest and pages ─▶ list the folders ─▶ find objects for holes ─▶ check each object
+/// ```
+///
+/// An object counts as lost only if a read of it fails for that reason; the listing just saves reads.
+package struct ArchiveInspection: Sendable {
+    /// The objects of which all bytes are checked.
+    package struct Reading: Sendable {
+        package var offsets: Range<Offset>
+        /// The bytes after which no further object is begun.
+        package var sizeMax: UInt64
+
+        package init(_ offsets: Range<Offset>, sizeMax: UInt64 = .max) {
+            (self.offsets, self.sizeMax) = (offsets, sizeMax)
+        }
+
+        package init(from offset: Offset, sizeMax: UInt64 = .max) {
+            self.init(offset..<max(offset, Offset(.max)), sizeMax: sizeMax)
+        }
+
+        func includes(_ row: Manifest.Row) -> Bool {
+            offsets.contains(row.first.offset)
+                || offsets.overlaps(row.first.offset..<row.end.offset)
+        }
+    }
+
+    /// The blocks of one request.
+    private static let blockCount = 4
+
+    private let log: LogID
+    private let state: ArchiveState
+    private let clusters: [StoreID]
+    private let now: Timestamp
+    package var reading: Reading?
+    /// The findings of earlier readings, which are checked again.
+    package var damaged: [ArchiveLoss.DamagedObject] = []
+
+    /// - Parameters:
+    ///   - state: Its start is the log start, before which no record is missed.
+    ///   - clusters: The cluster of the state and its ancestors, whose folders may have objects of it.
+    package init(of log: LogID, _ state: ArchiveState, in clusters: [StoreID], now: Timestamp) {
+        (self.log, self.state, self.clusters, self.now) = (log, state, clusters, now)
+    }
+
+    /// Blocks; throws only errors that may pass.
+    package func run(_ bucket: any Bucket) throws(BucketError) -> ArchiveInventory {
+        var inventory = ArchiveInventory(log: log, state: state)
+        try readManifest(into: &inventory, from: bucket)
+        let listing = try FolderListing(of: log, in: clusters, of: bucket)
+        try salvage(&inventory, from: listing, in: bucket)
+
+        let manifest = inventory.manifest
+        var segmentGaps = try check(manifest.rows, .segment, listing, in: bucket, into: &inventory)
+        var tailGaps = try check(manifest.tail, .tail, listing, in: bucket, into: &inventory)
+        segmentGaps += manifest.segmentHoles(in: state).map(Self.unlisted)
+        tailGaps += manifest.tailHoles(in: state).map(Self.unlisted)
+        inventory.segmentGaps = segmentGaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
+        inventory.tailGaps = tailGaps.sorted { $0.entries.lowerBound < $1.entries.lowerBound }
+        return inventory
+    }
+
+    private static func unlisted(_ entries: Range<LogPosition>) -> ArchiveInventory.Gap {
+        .init(
+            entries: entries,
+            reason: "the bucket has no object with offset \(entries.lowerBound.offset)")
+    }
+
+    /// Takes the rows of the manifest and its pages, as far as these can be read.
+    private func readManifest(into inventory: inout ArchiveInventory, from bucket: any Bucket)
+        throws(BucketError)
+    {
+        let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
+        var stored = Manifest()
+        do throws(BucketError) {
+            stored = try archive.manifest()
+        } catch  where error.isLoss {
+            inventory.manifestFlaw = error.description
+        }
+        inventory.manifest.tail = stored.tail
+        for row in stored.rows {
+            do throws(BucketError) {
+                inventory.manifest.rows += try archive.rows(of: row)
+            } catch  where error.isLoss {
+                inventory.manifestFlaw = inventory.manifestFlaw ?? error.description
+            }
+        }
+    }
+
+    private func salvage(
+        _ inventory: inout ArchiveInventory, from listing: FolderListing, in bucket: any Bucket
+    ) throws(BucketError) {
+        let salvage = ObjectSalvage(of: log, state, listing, in: bucket, now: now)
+        var manifest = inventory.manifest
+        try salvage.replaceUnlisted(in: &manifest.rows)
+        try salvage.fill(&manifest.rows, as: .segment) {
+            Manifest(rows: $0).segmentHoles(in: state)
+        }
+        try salvage.fill(&manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
+        guard manifest != inventory.manifest else { return }
+        inventory.manifest = manifest
+        inventory.manifestFlaw = inventory.manifestFlaw ?? "the manifest lacks objects that exist"
+    }
+
+    /// Returns the entries of the rows whose objects are lost.
+    private func check(
+        _ rows: [Manifest.Row], _ kind: ObjectKeys.Kind, _ listing: FolderListing,
+        in bucket: any Bucket, into inventory: inout ArchiveInventory
+    ) throws(BucketError) -> [ArchiveInventory.Gap] {
+        let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
+        var gaps: [ArchiveInventory.Gap] = []
+        for row in rows {
+            let suspect = damaged.first { $0.random == row.object.random }.map { Int($0.block) }
+            let isRead = takeReading(of: row, &inventory) || suspect != nil
+            guard isRead || !listing.has(row) else { continue }
+            do throws(BucketError) {
+                let file = try archive.open(row, as: kind)
+                if isRead { try read(file, of: row, first: suspect, in: bucket, into: &inventory) }
+            } catch  where error.isLoss {
+                var first = row.first
+                if kind == .segment { first.offset = max(first.offset, state.start) }
+                gaps.append(.init(entries: first..<row.end, reason: error.description))
+            }
+        }
+        return gaps
+    }
+
+    /// Whether the reading includes an object and has room for it.
+    private func takeReading(of row: Manifest.Row, _ inventory: inout ArchiveInventory) -> Bool {
+        guard let reading, reading.includes(row), inventory.unreadStart == nil else { return false }
+        guard inventory.readSize >= reading.sizeMax, row.first.offset > reading.offsets.lowerBound
+        else { return true }
+        inventory.unreadStart = row.first.offset
+        return false
+    }
+
+    /// Checks all blocks of an object; a block that was damaged comes first, which saves the others.
+    private func read(
+        _ file: ObjectFile, of row: Manifest.Row, first suspect: Int?, in bucket: any Bucket,
+        into inventory: inout ArchiveInventory
+    ) throws(BucketError) {
+        let starts = stride(from: 0, to: file.footer.blockChecksums.count, by: Self.blockCount)
+        let requests =
+            (suspect.map { [$0..<($0 + 1)] } ?? []) + starts.map { $0..<($0 + Self.blockCount) }
+        for numbers in requests {
+            for (number, block) in zip(numbers, ObjectPart.read(file.blocks(numbers), from: bucket))
+            {
+                if case .failure(let error) = block, error.reason == .damagedObject {
+                    inventory.damaged.append(
+                        .init(random: row.object.random, block: UInt32(number)))
+                }
+                inventory.readSize += UInt64(try block.get().count)
+            }
+        }
+    }
+}

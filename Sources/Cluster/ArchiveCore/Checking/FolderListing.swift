@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+
+/// The objects in the folders of one log.
+struct FolderListing {
+    struct Entry {
+        /// Without the size and the checksum of its description.
+        var object: ObjectReference
+        var kind: ObjectKeys.Kind
+        var size: Int
+    }
+
+    /// The entries by the random numbers of their keys.
+    private var entries: [UInt64: Entry] = [:]
+
+    /// Lists the log's folder in each of some clusters; blocks.
+    init(of log: LogID, in clusters: [StoreID], of bucket: any Bucket) throws(BucketError) {
+        var found: [UInt64: Entry] = [:]
+        for keys in clusters.map(ObjectKeys.init) {
+            try bucket.list(keys.folder(of: log), folders: false) { page in
+                for listed in page {
+                    guard let object = keys.object(at: listed.key, in: log),
+                        let suffix = listed.key.split(separator: ".").last,
+                        let kind = ObjectKeys.Kind(rawValue: String(suffix))
+                    else { continue }
+                    found[object.random] = Entry(object: object, kind: kind, size: listed.size)
+                }
+            }
+        }
+        entries = found
+    }
+
+    /// All entries, the latest upload first.
+    var newestFirst: [Entry] {
+        entries.values.sorted {
+            ($0.object.serial, $0.object.random) > ($1.object.serial, $1.object.random)
+        }
+    }
+
+    func contains(_ object: ObjectReference) -> Bool { entries[object.random] != nil }
+
+    /// Whether the object of a row is listed with the size that the row implies.
+    func has(_ row: Manifest.Row) -> Bool {
+        entries[row.object.random]?.size == Int(row.size) + row.object.size
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Buckets
+internal import Bytes
+internal import ClusterCore
+internal import CommitLog
+internal import Records
+
+/// Names and puts the objects of one upload; its calls block.
+struct ObjectWriter: Sendable {
+    let log: LogID
+    let cluster: StoreID
+    let serial: ObjectReference.Serial
+    var random: SplitMix64
+
+    mutating func put(_ manifest: Manifest, _ kind: ObjectKeys.Kind, in bucket: any Bucket)
+        throws(BucketError) -> ObjectReference
+    {
+        let bytes = manifest.encoded
+        return try put(ObjectContent(bytes), kind, describedBy: bytes, in: bucket)
+    }
+
+    /// - Parameter term: The last term of the row before this one.
+    mutating func put(
+        _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term, in bucket: any Bucket
+    ) throws(Upload.Failure) -> Manifest.Row {
+        let verified = try Result(catching: slice.verify).mapError(Upload.Failure.local).get()
+        let footer = verified.footer.encoded
+        let content = ObjectContent(size: verified.size + footer.count) {
+            sink throws(BucketError) in
+            for number in verified.footer.blockChecksums.indices {
+                let block = Result { () throws(LogError) in try verified.block(number) }
+                try sink(block.mapError { BucketError(.content, "\($0)") }.get())
+            }
+            try sink(footer)
+        }
+        let object = try Upload.remote { () throws(BucketError) in
+            try put(content, kind, describedBy: footer, in: bucket)
+        }
+        return Manifest.Row(
+            object: object, size: UInt64(verified.size), first: slice.first, end: slice.end,
+            lastTerm: max(verified.lastTerm, term), maxTimestamp: verified.maxTimestamp,
+            newestTime: slice.newestTime)
+    }
+
+    /// Puts a segment object without records.
+    mutating func putEmpty(_ entries: Range<LogPosition>, after term: Term, in bucket: any Bucket)
+        throws(BucketError) -> Manifest.Row
+    {
+        guard let slice = EmptySlice(over: entries, term: term) else {
+            throw BucketError(
+                .damagedObject, "the manifest of \(log.text) has impossible positions")
+        }
+        let group = log.topic.groupHash(partition: Int(log.partition))
+        let (frames, footer) = slice.object(group: group, salt: random.next())
+        let object = try put(
+            ObjectContent(frames + footer.encoded), .segment, describedBy: footer.encoded,
+            in: bucket)
+        return Manifest.Row(
+            object: object, size: UInt64(frames.count), first: entries.lowerBound,
+            end: entries.upperBound, lastTerm: term, maxTimestamp: .none, newestTime: .none)
+    }
+
+    private mutating func put(
+        _ content: ObjectContent, _ kind: ObjectKeys.Kind, describedBy bytes: [UInt8],
+        in bucket: any Bucket
+    ) throws(BucketError) -> ObjectReference {
+        guard bytes.count <= ObjectReference.sizeMax else {
+            throw BucketError(.content, "an index of \(bytes.count) bytes is too large")
+        }
+        var object = ObjectReference(
+            serial: serial, cluster: cluster.rawValue, random: random.next())
+        object.describe(bytes)
+        try bucket.put(ObjectKeys.key(of: object, kind, in: log), content)
+        return object
+    }
+}

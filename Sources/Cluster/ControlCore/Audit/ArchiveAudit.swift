@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+/// Decides which archives are checked when, and tells the replicas the recorded losses.
+///
+/// The controller checks all logs as often as it sweeps, and after a sign that the bucket has lost many
+/// objects. It repeats the check of a log with a loss until that is gone. Each server checks the logs in
+/// which its replicas have met a lost object.
+final class ArchiveAudit {
+    /// The facts of the state whose change makes all archives suspect.
+    private struct Landmarks {
+        let token: UInt64?
+        let pointCount: Int
+        let isRestoring: Bool
+
+        init(_ remote: RemoteState) {
+            (token, pointCount) = (remote.token, remote.points.count)
+            isRestoring = remote.restoration != nil
+        }
+
+        func unsettle(_ earlier: Landmarks) -> Bool {
+            earlier.token != nil && token != earlier.token || pointCount < earlier.pointCount
+                || earlier.isRestoring && !isRestoring
+        }
+    }
+
+    /// The first and the longest pause between two checks of the recorded losses, in milliseconds.
+    private static let pauses: ClosedRange<Int64> = 1000...15_000
+
+    private let context: ControlContext
+    private let metadata: MetadataLog
+    private let watch: BucketWatch
+    private let checks: ArchiveChecks
+    private var landmarks: Landmarks?
+    private var told = KnownLosses()
+    private var toldLosses: [ArchiveLoss] = []
+    /// The logs to check by their listings, the next one last.
+    private var queue: [LogID] = []
+    /// The logs that had no leader, or whose check has failed; they join the next repetition.
+    private var postponed: Set<LogID> = []
+    /// The logs to check first, with the offsets whose objects are to be read.
+    private var suspects: [LogID: Range<Offset>] = [:]
+    private var isRunning = false
+    /// When all logs are checked next, in milliseconds of the monotonic clock.
+    private var nextAudit: Int64
+    private var nextRepetition = Int64.min
+    private var pause = ArchiveAudit.pauses.lowerBound
+
+    init(
+        _ context: ControlContext, _ metadata: MetadataLog, _ watch: BucketWatch,
+        _ checks: ArchiveChecks
+    ) {
+        (self.context, self.metadata, self.watch, self.checks) = (context, metadata, watch, checks)
+        nextAudit = context.now.milliseconds + (context.settings.remote?.interval ?? 0)
+    }
+
+    /// Derives the effects of a new state.
+    func follow() {
+        let (remote, now) = (context.state.remote, context.now.milliseconds)
+        let present = Landmarks(remote)
+        if let landmarks, present.unsettle(landmarks) { nextAudit = now }
+        landmarks = present
+        guard remote.losses != toldLosses || remote.ancestors != told.ancestors else { return }
+        for loss in remote.losses where told.byGroup[loss.log.group]?.reason != loss.reason {
+            let fields: KeyValuePairs = [
+                "log": context.state.name(of: loss.log) ?? loss.log.text, "reason": loss.reason,
+            ]
+            context.log(.error, "an object in the bucket is missing or damaged", fields)
+        }
+        (told, toldLosses) = (KnownLosses(remote), remote.losses)
+        (pause, nextRepetition) = (Self.pauses.lowerBound, now + Self.pauses.lowerBound)
+        context.command(.noteLosses(told))
+    }
+
+    func submit(_ archives: [SuspectArchive]) {
+        for archive in archives {
+            let log = LogID(archive.group)
+            suspects[log] = archive.offsets ?? suspects[log] ?? Offset.zero..<Offset.zero
+        }
+        checkNext()
+    }
+
+    /// Queues the checks that are due.
+    func keepUp() {
+        follow()
+        guard let settings = context.settings.remote, !isRunning, queue.isEmpty else {
+            return checkNext()
+        }
+        let now = context.now.milliseconds
+        if metadata.isControlling, now >= nextAudit {
+            nextAudit = now + settings.interval * Int64(settings.sweepCount)
+            (queue, postponed) = (checks.allLogs.reversed(), [])
+        } else if now >= nextRepetition {
+            let recorded = metadata.isControlling ? context.state.remote.losses.map(\.log) : []
+            (queue, postponed) = (postponed.union(recorded).sorted(by: >), [])
+            if !queue.isEmpty {
+                pause = min(2 * pause, Self.pauses.upperBound, max(settings.interval, 1000))
+            }
+        }
+        checkNext()
+    }
+
+    private func checkNext() {
+        guard !isRunning, watch.isVerified, context.state.remote.restoration == nil else { return }
+        if let log = suspects.keys.min(), let offsets = suspects.removeValue(forKey: log) {
+            check([log], reading: offsets.isEmpty ? nil : .init(offsets))
+        } else if !queue.isEmpty {
+            let logs = queue.suffix(ArchiveChecks.logsMax)
+            queue.removeLast(logs.count)
+            check(logs.reversed(), reading: nil)
+        }
+    }
+
+    private func check(_ logs: [LogID], reading: ArchiveInspection.Reading?) {
+        isRunning = true
+        checks.check(logs, reading: reading) { [self] result in
+            isRunning = false
+            nextRepetition = context.now.milliseconds + pause
+            guard case .success(let verdicts) = result else {
+                watch.note(result, of: .audit)
+                postponed.formUnion(logs + queue)
+                queue = []
+                return
+            }
+            note(verdicts)
+            checkNext()
+        }
+    }
+
+    private func note(_ verdicts: [ArchiveChecks.Verdict]) {
+        var unrecorded: String?
+        for verdict in verdicts {
+            switch verdict.finding {
+            case .intact: break
+            case .noLeader: postponed.insert(verdict.log)
+            case .lost(let loss) where !checks.records:
+                postponed.insert(verdict.log)
+                unrecorded =
+                    "\(loss.reason); losses are recorded and mended from feature level "
+                    + "\(ClusterState.lastCopyLevel) on"
+            case .lost: break
+            }
+        }
+        if unrecorded != nil || postponed.isEmpty || checks.records {
+            watch.note(unrecorded, of: .audit)
+        }
+    }
+}

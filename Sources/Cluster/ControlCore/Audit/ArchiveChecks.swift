@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Records
+internal import Replication
+
+/// Checks the archives of logs against the bucket, and records the findings in the metadata log.
+///
+/// ```
+/// ask the replicas ─▶ inspect the leader's state ─▶ after a finding, ask again ─▶ record
+/// ```
+final class ArchiveChecks {
+    /// The result for one log.
+    struct Verdict {
+        enum Finding {
+            case noLeader
+            case intact
+            case lost(ArchiveLoss)
+        }
+
+        let log: LogID
+        var finding = Finding.noLeader
+        var objectCount = 0
+        var readSize: UInt64 = 0
+        /// The offset from which the reading has to be continued.
+        var unreadStart: Offset?
+    }
+
+    /// The most logs of one check.
+    static let logsMax = 32
+    /// Milliseconds for which the servers are asked.
+    private static let surveyTime: Int64 = 2000
+    /// The most inspections of a log whose manifest keeps changing.
+    private static let passesMax = 3
+
+    private let context: ControlContext
+    private let proposals: Proposals
+    private let gate: FeatureGate
+
+    init(_ context: ControlContext, _ proposals: Proposals, _ gate: FeatureGate) {
+        (self.context, self.proposals, self.gate) = (context, proposals, gate)
+    }
+
+    func register(in handlers: inout PeerHandlers) {
+        handlers.add(ArchiveStatesCall.self) { [context] call, _, completion in
+            context.ask(.listArchives(call.logs.map(\.group))) {
+                completion($0.map { ArchiveStatesCall.Response(holdings: $0.archives) })
+            }
+        }
+    }
+
+    /// Whether findings can be recorded.
+    var records: Bool { gate.level >= ClusterState.lastCopyLevel }
+
+    /// All logs that may have an archive, ascending.
+    var allLogs: [LogID] {
+        let partitions = context.state.topics.flatMap { topic in
+            (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
+        }
+        // A folder that cannot be looked at shows as a log without a leader.
+        let hasGroupLog =
+            !context.settings.layout.hasPeers
+            && (try? GroupFolder(in: context.directory).exists()) != false
+        return (partitions + (hasGroupLog ? [.standaloneGroups] : [])).sorted()
+    }
+
+    /// Checks up to ``logsMax`` logs.
+    func check(
+        _ logs: [LogID], reading: ArchiveInspection.Reading?,
+        then completion: @escaping Completion<[Verdict]>
+    ) {
+        let before = context.state.remote
+        var verdicts: [Verdict] = []
+        survey(logs) { [self] copies in
+            forEach(
+                Array(zip(logs, copies))[...],
+                then: step(of: completion) { [self] () throws(Fault) in
+                    try record(verdicts, since: before, then: completion)
+                }
+            ) { [self] log, done in
+                let damaged = before.loss(of: log.0)?.damaged ?? []
+                inspect(Verdict(log: log.0), log.1, reading: reading, damaged: damaged, pass: 1) {
+                    done($0.map { verdicts.append($0) })
+                }
+            }
+        }
+    }
+
+    private func survey(_ logs: [LogID], then resume: @escaping ([LogCopies]) -> Void) {
+        let servers = logs.map(servers(of:))
+        let asked = Set(servers.joined()).sorted()
+        context.gather(ArchiveStatesCall(logs: logs), from: asked, atMost: Self.surveyTime) {
+            responses in
+            resume(
+                zip(logs, servers).map { log, servers in
+                    let holdings = responses.compactMapValues {
+                        $0.holdings.first { $0.log == log }
+                    }
+                    return LogCopies(servers: servers, holdings: holdings)
+                })
+        }
+    }
+
+    /// The servers with a replica of a log; none if the log is gone.
+    private func servers(of log: LogID) -> [UInt32] {
+        let placement = context.state.placement(of: log.group)
+        guard context.settings.layout.hasPeers else {
+            return placement != nil || log == .standaloneGroups ? [context.own] : []
+        }
+        return placement?.replicas.map(\.server).sorted() ?? []
+    }
+
+    private func inspect(
+        _ earlier: Verdict, _ copies: LogCopies, reading: ArchiveInspection.Reading?,
+        damaged: [ArchiveLoss.DamagedObject], pass: Int,
+        then completion: @escaping Completion<Verdict>
+    ) {
+        var verdict = earlier
+        verdict.finding = copies.leader == nil && !copies.servers.isEmpty ? .noLeader : .intact
+        guard let state = copies.leader?.holding.state else { return completion(.success(verdict)) }
+        var inspection = ArchiveInspection(
+            of: verdict.log, state, in: context.state.remote.ancestors + [context.clusterID],
+            now: context.now.wall)
+        (inspection.reading, inspection.damaged) = (reading, damaged)
+        context.inBucket(
+            { [inspection] bucket throws(BucketError) in try inspection.run(bucket) },
+            then: step(of: completion) { [self] (inventory: ArchiveInventory) in
+                verdict.objectCount = inventory.objectCount
+                verdict.readSize += inventory.readSize
+                verdict.unreadStart = verdict.unreadStart ?? inventory.unreadStart
+                guard inventory.flaw != nil else { return completion(.success(verdict)) }
+                weigh(inventory, for: verdict, pass: pass, then: completion)
+            })
+    }
+
+    /// Takes a finding if its state is still current: a sweep deletes the objects of older ones.
+    private func weigh(
+        _ inventory: ArchiveInventory, for earlier: Verdict, pass: Int,
+        then completion: @escaping Completion<Verdict>
+    ) {
+        survey([inventory.log]) { [self] copies in
+            let state = copies[0].leader?.holding.state
+            let isCurrent = state == inventory.state || state != nil && pass == Self.passesMax
+            guard isCurrent, let loss = copies[0].loss(in: inventory) else {
+                return inspect(
+                    earlier, copies[0], reading: nil, damaged: inventory.damaged, pass: pass + 1,
+                    then: completion)
+            }
+            var verdict = earlier
+            verdict.finding = .lost(loss)
+            completion(.success(verdict))
+        }
+    }
+
+    private func record(
+        _ verdicts: [Verdict], since before: RemoteState,
+        then completion: @escaping Completion<[Verdict]>
+    ) throws(Fault) {
+        guard records, Self.event(for: verdicts, since: before, in: context.state) != nil else {
+            return completion(.success(verdicts))
+        }
+        try gate.mark(ClusterState.lastCopyLevel)
+        proposals.submit(
+            { state in Self.event(for: verdicts, since: before, in: state).map { [$0] } ?? [] },
+            then: { completion($0.map { _ in verdicts }) })
+    }
+
+    /// The event that brings the state up to date; `nil` if it is.
+    ///
+    /// Another check may have recorded damage meanwhile, which this one has not looked for.
+    private static func event(
+        for verdicts: [Verdict], since before: RemoteState, in state: ClusterState
+    ) -> ClusterEvent? {
+        var (losses, intact) = ([ArchiveLoss](), [LogID]())
+        for verdict in verdicts {
+            let recorded = state.remote.loss(of: verdict.log)
+            let isOvertaken = recorded != before.loss(of: verdict.log)
+            switch verdict.finding {
+            case .noLeader: break
+            case .intact: if recorded != nil, !isOvertaken { intact.append(verdict.log) }
+            case .lost(var loss):
+                let others = isOvertaken ? recorded?.damaged ?? [] : []
+                loss.damaged += others.filter { !loss.damaged.contains($0) }
+                if loss != recorded { losses.append(loss) }
+            }
+        }
+        return losses.isEmpty && intact.isEmpty
+            ? nil : ClusterEvent(.findings(losses, intact: intact))
+    }
+}

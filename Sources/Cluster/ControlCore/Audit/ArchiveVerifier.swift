@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+package import ClusterCore
+package import Faults
+internal import Records
+
+/// An operator's check of all archives, in parts that each fit into a request.
+package final class ArchiveVerifier {
+    /// The place at which a verification goes on.
+    package struct Cursor: Sendable, Equatable {
+        let log: LogID
+        /// The offset from which the log's objects are read.
+        let offset: Int64
+
+        package var text: String { "\(log.text)@\(offset)" }
+    }
+
+    /// The result of one part.
+    package struct Report: Sendable {
+        /// The logs with an archive, and their objects; each counts in the part that ends it.
+        package var logCount = 0
+        package var objectCount = 0
+        package var readSize: UInt64 = 0
+        package var losses: [(log: String, loss: ArchiveLoss)] = []
+        /// The logs that were not checked, since they have no leader.
+        package var leaderless: [String] = []
+        /// The kept restore points that are missing, or damaged.
+        package var pointFlaws: [String] = []
+        /// `nil` after the last part.
+        package var next: Cursor?
+    }
+
+    /// The bytes after which a part reads no further object.
+    private static let readSizeMax: UInt64 = 256 << 20
+
+    private let context: ControlContext
+    private let watch: BucketWatch
+    private let checks: ArchiveChecks
+
+    init(_ context: ControlContext, _ watch: BucketWatch, _ checks: ArchiveChecks) {
+        (self.context, self.watch, self.checks) = (context, watch, checks)
+    }
+
+    /// Checks the next logs, and records the findings; the last part also checks the restore points.
+    ///
+    /// - Parameters:
+    ///   - topics: The names of the topics; none for all logs.
+    ///   - isDeep: Whether all bytes are read and checked.
+    package func verify(
+        _ topics: [String], from cursor: Cursor?, isDeep: Bool,
+        then completion: @escaping Completion<Report>
+    ) throws(Fault) {
+        try watch.requireVerified()
+        var wanted: Set<TopicID> = []
+        for name in topics {
+            wanted.insert(
+                try context.view.topic(name, hasPeers: context.settings.layout.hasPeers).id)
+        }
+        let rest = checks.allLogs.filter {
+            $0 >= cursor?.log ?? $0 && (wanted.isEmpty || wanted.contains($0.topic))
+        }
+        let logs = Array(rest.prefix(isDeep ? 1 : ArchiveChecks.logsMax))
+        let start = Offset(logs.first == cursor?.log ? cursor?.offset ?? 0 : 0)
+        checks.check(
+            logs, reading: isDeep ? .init(from: start, sizeMax: Self.readSizeMax) : nil,
+            then: step(of: completion) { [self] verdicts in
+                var report = self.report(of: verdicts)
+                report.next =
+                    report.next
+                    ?? rest.dropFirst(logs.count).first.map { Cursor(log: $0, offset: 0) }
+                guard report.next == nil, topics.isEmpty else {
+                    return completion(.success(report))
+                }
+                checkPoints(isDeep: isDeep, for: report, then: completion)
+            })
+    }
+
+    private func report(of verdicts: [ArchiveChecks.Verdict]) -> Report {
+        var report = Report()
+        for verdict in verdicts {
+            report.readSize += verdict.readSize
+            if let offset = verdict.unreadStart {
+                report.next = Cursor(log: verdict.log, offset: offset.rawValue)
+            } else if verdict.objectCount > 0 {
+                report.logCount += 1
+                report.objectCount += verdict.objectCount
+            }
+            let name = context.state.name(of: verdict.log) ?? verdict.log.text
+            switch verdict.finding {
+            case .intact: break
+            case .noLeader: report.leaderless.append(name)
+            case .lost(let loss): report.losses.append((name, loss))
+            }
+        }
+        return report
+    }
+
+    /// Reads the newest point and those that the listing lacks; all of them in a deep verification.
+    private func checkPoints(
+        isDeep: Bool, for earlier: Report, then completion: @escaping Completion<Report>
+    ) {
+        let (cluster, names) = (context.clusterID, context.state.remote.points.map(\.name))
+        context.inBucket { bucket throws(BucketError) -> [(PointName, String)] in
+            let listed = Set(try ClusterFolder(of: cluster, in: bucket).points())
+            var flaws: [(PointName, String)] = []
+            for name in names where isDeep || name == names.last || !listed.contains(name) {
+                do throws(BucketError) {
+                    _ = try RestorePoint(name, of: cluster, in: bucket)
+                } catch  where error.isLoss {
+                    flaws.append((name, error.description))
+                }
+            }
+            return flaws
+        } then: { [context] result in
+            var report = earlier
+            // A point may have expired meanwhile.
+            let kept = Set(context.state.remote.points.map(\.name))
+            completion(
+                result.map { flaws in
+                    report.pointFlaws = flaws.filter { kept.contains($0.0) }.map(\.1)
+                    return report
+                })
+        }
+    }
+}
+
+extension ArchiveVerifier.Cursor {
+    /// Parses the ``text``; `nil` for an empty one.
+    package init?(text: String) throws(Fault) {
+        guard !text.isEmpty else { return nil }
+        let parts = text.split(separator: "@")
+        guard parts.count == 2, let log = LogID(text: parts[0]), let offset = Int64(parts[1]),
+            offset >= 0
+        else { throw Fault(.invalidArgument, "the cursor is not one of a previous response") }
+        self.init(log: log, offset: offset)
+    }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterCore
+
+/// An operator's request to preview or to begin a restore.
+package struct RestoreRequest: Sendable {
+    package var cluster: StoreID
+    /// `nil` for the point of the restore that is under way, or else the newest.
+    package var point: UInt64?
+    package var isConfirmed: Bool
+    /// Whether the records of missing and damaged objects are left out.
+    package var skipsMissing = false
+    /// The ``RestorePlan/nextCheck`` of the previous request.
+    package var checkStart = 0
+
+    package init(_ cluster: StoreID, point: UInt64?, isConfirmed: Bool) {
+        (self.cluster, self.point, self.isConfirmed) = (cluster, point, isConfirmed)
+    }
+}

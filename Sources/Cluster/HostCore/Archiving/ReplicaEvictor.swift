@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import CommitLog
+internal import Records
+package import Replication
+
+/// Evicts archived segments from the replicas of a host.
+///
+/// ```
+/// a cause ──▶ due ──▶ the objects are read ──▶ the cause still holds ──▶ evicted
+/// ```
+///
+/// Invariant: a segment leaves the disk only after this replica has read the manifest and the footers of
+/// its objects from the bucket, in a check that began at most ``validity`` before.
+package final class ReplicaEvictor {
+    private enum Cause {
+        case retention
+        /// The disk is low on space, and the segments before the offset are its oldest ones.
+        case space(Offset)
+        /// The store at the path is damaged.
+        case damage(String)
+    }
+
+    private struct Failure {
+        let error: BucketError
+        let time: Int64
+        let manifest: ObjectReference
+    }
+
+    private struct Running {
+        let replica: Replica
+        let cause: Cause
+        let began: Int64
+    }
+
+    /// Milliseconds from the beginning of a check for which its result counts.
+    package static let validity: Int64 = 30_000
+    /// The most checks of a server; its threads enforce that for all shards together.
+    package static let checksMax = 4
+    /// The most segments that are evicted in a second for lack of space.
+    private static let evictionsMax = 4
+
+    /// Whether the disk is low on space, so that local retention does not count.
+    package var isShortOfSpace = false
+    /// `nil` while the server may not evict.
+    var bucket: (any Bucket)?
+    /// Milliseconds after a failed check before the next one.
+    var retryPause: Int64 = 5000
+    var losses = KnownLosses()
+
+    private let node: ReplicaNode
+    private let repairs: ReplicaRepairs
+    /// The most urgent one last.
+    private var due: [(group: GroupID, cause: Cause)] = []
+    private var running: [GroupID: Running] = [:]
+    private var failures: [GroupID: Failure] = [:]
+    private var damagedStores: [GroupID: String] = [:]
+
+    init(_ node: ReplicaNode, repairs: ReplicaRepairs) {
+        (self.node, self.repairs) = (node, repairs)
+    }
+
+    /// The reasons why segments are not being evicted.
+    var troubles: [String] { failures.values.map(\.error.description) }
+
+    func remove(_ group: GroupID) { (failures[group], damagedStores[group]) = (nil, nil) }
+
+    /// Begins to evict a damaged store whose entries are all archived; returns whether it is one.
+    package func evict(store path: String, of group: GroupID) -> Bool {
+        guard bucket != nil, failures[group]?.error.isLoss != true,
+            let replica = node.replica(of: group),
+            end(of: .damage(path), in: replica) != nil
+        else { return false }
+        damagedStores[group] = max(path, damagedStores[group] ?? path)
+        due.append((group, .damage(path)))
+        return true
+    }
+
+    /// Finds the evictions that are due; called once a second.
+    func tend(_ replicas: [Replica]) {
+        let oldest = isShortOfSpace ? oldestSegments(of: replicas.filter(mayCheck)) : [:]
+        due = replicas.compactMap { replica in
+            let group = replica.group
+            let causes: [Cause?] = [
+                damagedStores[group].map(Cause.damage), oldest[group].map(Cause.space), .retention,
+            ]
+            let cause = causes.compactMap(\.self).first { end(of: $0, in: replica) != nil }
+            if case .damage = cause {} else { damagedStores[group] = nil }
+            if cause == nil, mayCheck(replica) { failures[group] = nil }
+            return cause.map { (group, $0) }
+        }
+    }
+
+    /// The ends of the oldest segments of some replicas.
+    private func oldestSegments(of replicas: [Replica]) -> [GroupID: Offset] {
+        let segments = replicas.flatMap { replica in
+            node.evictableSegments(of: replica).prefix(Self.evictionsMax).map {
+                (time: $0.time, group: replica.group, end: $0.end)
+            }
+        }
+        let oldest = segments.sorted { ($0.time, $0.group, $0.end) < ($1.time, $1.group, $1.end) }
+        return Dictionary(
+            oldest.prefix(Self.evictionsMax).map { ($0.group, $0.end) }, uniquingKeysWith: max)
+    }
+
+    /// The offset up to which a cause evicts now; `nil` if it evicts nothing.
+    private func end(of cause: Cause, in replica: Replica) -> Offset? {
+        switch cause {
+        // The cause of a loss, such as a lifecycle rule, may take the log's other objects next.
+        case .retention:
+            losses.byGroup[replica.group] == nil ? node.expiredLocalEnd(of: replica) : nil
+        case .space(let end): node.evictableSegments(of: replica).last { $0.end <= end }?.end
+        case .damage(let path): replica.log.evictionEnd(throughStore: path)
+        }
+    }
+
+    private func mayCheck(_ replica: Replica) -> Bool {
+        guard running[replica.group] == nil else { return false }
+        guard let failure = failures[replica.group] else { return true }
+        let mayBeMended = failure.error.isLoss && replica.log.archive?.manifest != failure.manifest
+        return mayBeMended || node.now.milliseconds - failure.time >= retryPause
+    }
+
+    /// The checks to run now.
+    package func nextChecks() -> [EvictionCheck] {
+        var checks: [EvictionCheck] = []
+        while running.count < Self.checksMax, let (group, cause) = due.popLast() {
+            guard let bucket, let replica = node.replica(of: group), mayCheck(replica),
+                let end = end(of: cause, in: replica), let state = replica.log.retainedArchive
+            else { continue }
+            running[group] = Running(replica: replica, cause: cause, began: node.now.milliseconds)
+            let archive = LogArchive(of: LogID(group), state, from: UncachedSource(bucket))
+            let offsets = min(replica.log.localStart, end)..<end
+            checks.append(EvictionCheck(group: group, archive: archive, offsets: offsets))
+        }
+        return checks
+    }
+
+    /// Takes the outcome of a check; returns whether it has found an object lost.
+    func end(_ check: EvictionCheck, _ error: BucketError?) -> Bool {
+        guard let ended = running.removeValue(forKey: check.group) else {
+            preconditionFailure("no check of this group is running")
+        }
+        let (group, replica) = (check.group, ended.replica)
+        guard node.replica(of: group) === replica, bucket != nil else { return false }
+        failures[group] = error.map {
+            Failure(error: $0, time: node.now.milliseconds, manifest: check.archive.state.manifest)
+        }
+        if let error {
+            if error.isLoss, let path = damagedStores.removeValue(forKey: group) {
+                repairs.suspect(group, store: path)
+            }
+            return error.isLoss
+        }
+        if node.now.milliseconds - ended.began <= Self.validity,
+            let end = end(of: ended.cause, in: replica)
+        {
+            node.evict(before: min(end, check.offsets.upperBound), from: replica)
+            due.insert((group, ended.cause), at: 0)
+        }
+        return false
+    }
+}

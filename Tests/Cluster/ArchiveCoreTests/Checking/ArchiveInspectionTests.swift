@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import Buckets
+import ClusterCore
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import ArchiveCore
+@testable import CommitLog
+
+@Suite("Lost objects of an archive")
+struct ArchiveInspectionTests {
+    /// A leader with 60 records in segment objects and a tail, all of which are on its disk too.
+    private func uploaded(segmentSize: Int = 1024) throws -> ArchiveHarness {
+        let harness = try ArchiveHarness(segmentSize: segmentSize)
+        try harness.lead()
+        try harness.fill(60)
+        try harness.tier(evicts: false)
+        try harness.commit(harness.put(withTail: true))
+        return harness
+    }
+
+    private func key(_ row: Manifest.Row, _ kind: ObjectKeys.Kind = .segment) -> String {
+        ObjectKeys.key(of: row.object, kind, in: ArchiveHarness.id)
+    }
+
+    private func inventory(of harness: ArchiveHarness) throws -> ArchiveInventory {
+        try harness.inspection().run(harness.bucket)
+    }
+
+    /// Uploads again all that the disk has, and returns the number of uploads.
+    @discardableResult
+    private func mend(_ harness: ArchiveHarness, damaged: [ArchiveLoss.DamagedObject] = []) throws
+        -> Int
+    {
+        for count in 0..<20 {
+            var inspection = try harness.inspection()
+            inspection.damaged = damaged
+            let plan = try #require(
+                harness.log.planMending(withTail: true, now: ArchiveHarness.now))
+            guard let state = try harness.run(plan, for: .mending(inspection)) else { return count }
+            try harness.commit(state)
+        }
+        Issue.record("the mending does not end")
+        return 0
+    }
+
+    private func remove(_ suffixes: String..., from harness: ArchiveHarness) {
+        for key in harness.bucket.keys where suffixes.contains(where: key.hasSuffix) {
+            harness.bucket[key] = nil
+        }
+    }
+
+    @Test("are none in an intact archive") func intact() throws {
+        let harness = try uploaded()
+        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try mend(harness) == 0)
+    }
+
+    @Test("are found and uploaded again, whichever object is missing") func eachObject() throws {
+        var needed: [String] = []
+        try uploaded().archive().forEachObject {
+            needed.append(ObjectKeys.key(of: $0, $1, in: ArchiveHarness.id))
+        }
+        #expect(Set(needed.map { $0.split(separator: ".").last }).count == 4)
+        for key in needed {
+            let harness = try uploaded()
+            harness.bucket[key] = nil
+            #expect(try inventory(of: harness).flaw?.contains(key) == true)
+            #expect(try mend(harness) == 1)
+            #expect(try inventory(of: harness).flaw == nil)
+            try harness.evict()
+            #expect(try harness.records() == harness.retained)
+        }
+    }
+
+    @Test("are all uploaded again into an emptied bucket, by a replica with other segments")
+    func emptied() throws {
+        let leader = try uploaded()
+        let follower = try ArchiveHarness(leader.bucket, segmentSize: 700)
+        try follower.follow(leader)
+        try follower.lead()
+        remove("", from: follower)
+        #expect(try mend(follower) > 1, "an upload has at most eight segments")
+        #expect(try inventory(of: follower).flaw == nil)
+        try follower.evict()
+        #expect(follower.log.localStart > Offset(50))
+        #expect(try follower.records() == follower.retained)
+    }
+
+    @Test("cost no segment if they are manifests and pages") func manifests() throws {
+        let harness = try ArchiveHarness.evicted()
+        let rows = try harness.segments()
+        remove(".manifest", ".page", from: harness)
+        #expect(try inventory(of: harness).gaps == [])
+        #expect(try mend(harness) == 1)
+        #expect(try harness.segments() == rows)
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test(
+        "stay listed if no disk has their records, and can be put back", arguments: [false, true])
+    func putBack(withoutManifest: Bool) throws {
+        let harness = try ArchiveHarness.evicted()
+        let row = try harness.segments()[2]
+        let bytes = exchange(&harness.bucket[key(row)], with: nil)
+        if withoutManifest { remove(".manifest", ".page", from: harness) }
+        try mend(harness)
+        #expect(
+            try inventory(of: harness).gaps.map(\.offsets) == [row.first.offset..<row.end.offset])
+        harness.bucket[key(row)] = bytes
+        try mend(harness)
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test("are not missed before the log start") func deleted() throws {
+        let harness = try ArchiveHarness.evicted()
+        let row = try harness.segments()[2]
+        harness.bucket[key(row)] = nil
+        try harness.delete(before: row.end.offset)
+        #expect(try inventory(of: harness).flaw == nil)
+    }
+
+    @Test("are found by a reading if a bit is flipped, and remembered") func flipped() throws {
+        let harness = try uploaded()
+        let row = try harness.segments()[2]
+        harness.bucket[key(row)]?[200] ^= 1
+        #expect(try inventory(of: harness).flaw == nil)
+        var inspection = try harness.inspection()
+        var found: [ArchiveLoss.DamagedObject] = []
+        var (start, parts) = (Offset?.some(.zero), 0)
+        while let offset = start {
+            inspection.reading = .init(from: offset, sizeMax: 2000)
+            let part = try inspection.run(harness.bucket)
+            (start, found, parts) = (part.unreadStart, found + part.damaged, parts + 1)
+        }
+        #expect(parts > 2 && found == [.init(random: row.object.random, block: 0)])
+        #expect(try mend(harness, damaged: found) == 1)
+        try harness.evict()
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test("can be replaced by objects without records, which readers pass", arguments: [0, 3])
+    func skipped(place: Int) throws {
+        let harness = try ArchiveHarness.evicted()
+        let row = try harness.segments()[place]
+        harness.bucket[key(row)] = nil
+        let found = try inventory(of: harness)
+        try harness.commit(
+            try #require(try harness.run(.keeping(found.state), for: .skipping(found))))
+        let lost = row.first.offset..<row.end.offset
+        #expect(try inventory(of: harness).flaw == nil)
+        #expect(try harness.records() == harness.retained.filter { !lost.contains($0.offset) })
+        let match = try harness.whole.firstRecord(
+            atOrAfter: Timestamp(milliseconds: lost.lowerBound.rawValue), inflatedSizeMax: 1 << 20)
+        #expect(match?.offset == lost.upperBound)
+    }
+
+    @Test("keep a segment from being confirmed", arguments: [".segment", ".page", ".manifest"])
+    func confirmation(suffix: String) throws {
+        let harness = try uploaded()
+        let offsets = Offset.zero..<(try harness.segments()[1].end.offset)
+        try harness.archive().confirm(offsets)
+        remove(suffix, from: harness)
+        #expect(
+            #expect(throws: BucketError.self) { try harness.archive().confirm(offsets) }?.isLoss
+                == true)
+    }
+
+    @Test("are not replaced by objects of a history that a restore has left") func otherHistory()
+        throws
+    {
+        let (source, bucket) = (try uploaded(), SimulatedBucket())
+        for key in source.bucket.keys { bucket[key] = source.bucket[key] }
+        let restored = try ArchiveHarness(bucket)
+        try restored.follow(source)
+        let inherited = Set(bucket.keys)
+
+        try source.fill(40)
+        try source.tier()
+        restored.log.beginTerm(Term(2000))
+        try restored.lead()
+        for _ in 0..<20 { try restored.append(times: [1], size: 70) }
+        try restored.settle()
+        try restored.tier()
+        for key in bucket.keys where !inherited.contains(key) { bucket[key] = nil }
+        for key in source.bucket.keys { bucket[key] = source.bucket[key] }
+
+        let found = try inventory(of: restored)
+        #expect(found.manifest.rows.allSatisfy { inherited.contains(key($0)) })
+        #expect(!found.segmentGaps.isEmpty)
+    }
+}
