@@ -168,8 +168,10 @@ class Site(Cluster):
 
     def save(self):
         """Waits for a point with all that has happened so far, and returns its number."""
+        # A cluster has no point right after its restore.
+        self.wait_for_point(1)
         # The round of the next point may have begun already.
-        number = max(self.points(), default=0) + 2
+        number = max(self.points()) + 2
         self.wait_for_point(number)
         return number
 

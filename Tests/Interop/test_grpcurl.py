@@ -28,6 +28,7 @@ METHODS = {
         "RecoverCluster", "BalanceReplicas", "ListClients", "ListPendingPartitions",
         "ListRestorePoints", "RestoreCluster", "AdoptBucket", "ReleaseHeir",
         "AbortRestore", "VerifyObjects",
+        "PreviewBucketChange", "ReplaceBucket", "AbandonBucket",
         "AddMirror", "ListMirrors", "PauseMirror", "ResumeMirror", "RemoveMirror", "SyncMirror",
         "PromoteTopics", "ListMirrorRules"},
     "cordwood.v1.TelemetryService": {"GetFigures", "DescribeStorage", "GetTrace", "ListTraces", "SetLogLevel"},

@@ -375,7 +375,7 @@ extension ErrorCode {
             (
                 "A destructive command was not confirmed.",
                 "The command prompts for confirmation on a terminal, and otherwise requires --yes.",
-                "Pass --yes to confirm."
+                "Pass --yes to confirm, and any further option that the error names."
             )
         }
     }

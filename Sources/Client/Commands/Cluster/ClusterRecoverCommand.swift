@@ -56,6 +56,11 @@ enum RecoveryText {
                 "topics and servers: resume from server \(controller), and may lack the "
                     + "latest changes")
         }
+        if !losses.topicsOnlyInBucket.isEmpty {
+            lines.append(
+                "topics that only the bucket has: \(HumanText.list(losses.topicsOnlyInBucket)); to "
+                    + "keep them, restore into a new cluster instead: cordwood cluster restore")
+        }
         // The internal topics have the committed offsets.
         let groups = losses.partitions.filter {
             $0.topic.hasPrefix(TopicName.internalPrefix) && $0.source != nil && !$0.isDamaged

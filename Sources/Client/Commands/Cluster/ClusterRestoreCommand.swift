@@ -33,7 +33,7 @@ struct ClusterRestoreCommand: Verb {
     /// The problems that keep a restore from going on.
     private static let obstacles = ["bucket-failure", "server-down", "no-controller", "disk-full"]
 
-    @Argument(help: "The id of the lost cluster.", transform: RemoteCommand.clusterID)
+    @Argument(help: "The id of the lost cluster, or its name if that is unique.")
     var cluster: String?
 
     @Option(help: ArgumentHelp("The restore point. (default: the newest)", valueName: "number"))
@@ -63,6 +63,13 @@ struct ClusterRestoreCommand: Verb {
 
     func perform(in session: Session) async throws {
         guard let cluster else { return try await abortRestore(in: session) }
+        let id = try await connection.withClient(in: session) { client in
+            try await RemoteCommand.clusterID(cluster, client)
+        }
+        try await restore(id, in: session)
+    }
+
+    private func restore(_ cluster: String, in session: Session) async throws {
         var text = RestoreText(cluster: cluster)
         try await connection.withClient(in: session) { client in
             guard try await RemoteCommand.status(client).ancestors.last != cluster else { return }

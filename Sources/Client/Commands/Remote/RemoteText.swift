@@ -31,6 +31,9 @@ enum RemoteText {
     static func text(of clusters: [Cordwood_V1_StoredCluster]) -> String {
         clusters.map { stored in
             let heirs = stored.heirs.isEmpty ? "" : "; heirs: \(HumanText.list(stored.heirs))"
+            let name = stored.name.isEmpty ? "" : "; name: \(stored.name)"
+            let claim =
+                stored.claimedBy.isEmpty ? "" : "; adopted or released by \(stored.claimedBy)"
             let rows = stored.points.map { point -> [Listing.Field] in
                 [
                     .count("point", Int(clamping: point.number)),
@@ -43,7 +46,8 @@ enum RemoteText {
             }
             return "cluster \(Listing.printable(stored.cluster))"
                 + (stored.current ? " (this cluster)" : "")
-                + ": \(HumanText.noun(Int(stored.pointCount), "restore point"))\(heirs)\n"
+                + ": \(HumanText.noun(Int(stored.pointCount), "restore point"))"
+                + Listing.printable(name + heirs + claim) + "\n"
                 + Listing(rows).table()
         }.joined(separator: "\n")
     }
@@ -54,6 +58,8 @@ enum RemoteText {
             .init("point_count", .number(Int(stored.pointCount))),
             .init("points", .array(stored.points.map(json))),
             .init("heirs", .texts(stored.heirs)),
+            .init("name", .text(stored.name.isEmpty ? nil : stored.name)),
+            .init("claimed_by", .text(stored.claimedBy.isEmpty ? nil : stored.claimedBy)),
         ])
     }
 
@@ -71,9 +77,13 @@ enum RemoteText {
         let facts = HumanText.lines([
             "cluster: \(status.cluster)", newestPoint(of: status),
             "restore points kept: \(status.pointCount)",
-            status.disputed
-                ? "disputed: another cluster has written a restore point, and uploads have stopped"
-                : nil,
+            dispute(of: status),
+            status.heldPoints == 0
+                ? nil
+                : "nothing is deleted for "
+                    + HumanText.noun(Int(clamping: status.heldPoints), "more restore point"),
+            status.released.isEmpty
+                ? nil : "released, and still kept: \(HumanText.list(status.released))",
             status.ancestors.isEmpty
                 ? nil : "restored from: \(HumanText.list(status.ancestors)) (\(ownership))",
             status.hasRestore
@@ -101,6 +111,9 @@ enum RemoteText {
             .init("disputed", .bool(status.disputed)),
             .init("ancestors", .texts(status.ancestors)),
             .init("owns_ancestors", .bool(status.ownsAncestors)),
+            .init("taken_by", .text(status.takenBy.isEmpty ? nil : status.takenBy)),
+            .init("held_points", .number(Int64(clamping: status.heldPoints))),
+            .init("released", .texts(status.released)),
             .init("restore", status.hasRestore ? restore : .null),
             .init("servers", .array(servers(of: status).objects)),
             .init("topics_not_uploaded", .texts(status.topicsNotUploaded)),
@@ -110,6 +123,15 @@ enum RemoteText {
     static func progress(of restore: Cordwood_V1_RestoreProgress) -> String {
         "\(restore.builtPartitions) of \(HumanText.noun(Int(restore.partitions), "partition")) built"
             + (restore.obstacle.isEmpty ? "" : "; halted: \(Listing.printable(restore.obstacle))")
+    }
+
+    private static func dispute(of status: Cordwood_V1_RemoteStatus) -> String? {
+        guard status.disputed else { return nil }
+        let cause =
+            status.takenBy.isEmpty
+            ? "another cluster has written a restore point"
+            : "cluster \(status.takenBy) has adopted or released this one"
+        return "disputed: \(cause), and uploads have stopped"
     }
 
     private static func newestPoint(of status: Cordwood_V1_RemoteStatus) -> String {

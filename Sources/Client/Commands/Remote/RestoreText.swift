@@ -82,7 +82,8 @@ struct RestoreText {
             """
             restored point \(number) of cluster \(cluster)
             Replicas are being added; to wait for them: cordwood cluster status --wait
-            If the old cluster never runs again, free its space: cordwood remote adopt
+            The old cluster's objects stay. After a drill, stop this cluster, and release it at the \
+            original: cordwood remote release --help
 
             """
         case .lockedOut:

@@ -30,4 +30,6 @@ public struct ClusterLosses: Sendable, Hashable {
     public let controller: Int?
     /// The partitions that have lost the majority of their replicas.
     public let partitions: [Partition]
+    /// The topics of the newest restore point that the remaining servers have never heard of.
+    package var topicsOnlyInBucket: [String] = []
 }

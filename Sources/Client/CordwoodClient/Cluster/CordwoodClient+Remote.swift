@@ -47,20 +47,4 @@ extension CordwoodClient {
         options.timeout = max(configuration.requestTimeout, .seconds(600))
         return options
     }
-
-    /// Declares the cluster the only one that uses its folder and those of its ancestors.
-    package func adoptBucket() async throws(CordwoodError) {
-        _ = try await servers.call { server, options in
-            try await server.cluster.adoptBucket(.init(), options: options)
-        }
-    }
-
-    /// Declares that a cluster no longer needs the objects of this one.
-    package func releaseHeir(_ cluster: String) async throws(CordwoodError) {
-        var request = Cordwood_V1_ReleaseHeirRequest()
-        request.cluster = cluster
-        _ = try await servers.call { server, options in
-            try await server.cluster.releaseHeir(request, options: options)
-        }
-    }
 }

@@ -9,6 +9,8 @@ internal import Records
 ///
 /// ```
 /// CLUSTER/identity-TOKEN
+/// CLUSTER/label
+/// CLUSTER/claims/CLUSTER-NUMBER
 /// CLUSTER/points/NUMBER-RANDOM
 /// CLUSTER/heirs/CLUSTER
 /// CLUSTER/logs/TOPIC_ID-N/TERM-SEQUENCE-RANDOM.segment|tail|page|manifest
@@ -25,6 +27,9 @@ package struct ObjectKeys: Sendable {
 
     package init(of cluster: StoreID) { self.cluster = cluster }
 
+    var root: String { "\(cluster.text)/" }
+    package var label: String { "\(cluster.text)/label" }
+    package var claims: String { "\(cluster.text)/claims/" }
     package var points: String { "\(cluster.text)/points/" }
     package var heirs: String { "\(cluster.text)/heirs/" }
     package var logs: String { "\(cluster.text)/logs/" }
@@ -32,6 +37,24 @@ package struct ObjectKeys: Sendable {
     /// The token is in the key, so that a deposed controller's late write replaces nothing.
     package func identity(_ token: UInt64) -> String {
         "\(cluster.text)/identity-\(Hexadecimal.text(token, digits: 16))"
+    }
+
+    func isIdentity(_ key: String) -> Bool {
+        UInt64(key.suffix(16), radix: 16).map(identity) == key
+    }
+
+    func key(of claim: ClusterFolder.Claim) -> String {
+        claims + claim.owner.text + "-" + Self.decimal(claim.lastNumber, digits: 20)
+    }
+
+    /// The claim in a key; `nil` for any other key.
+    func claim(at key: String) -> ClusterFolder.Claim? {
+        let parts = key.dropFirst(claims.count).split(separator: "-")
+        guard parts.count == 2, let owner = StoreID(text: String(parts[0])),
+            let number = UInt64(parts[1])
+        else { return nil }
+        let claim = ClusterFolder.Claim(owner: owner, lastNumber: number)
+        return self.key(of: claim) == key ? claim : nil
     }
 
     package func heir(_ heir: StoreID) -> String { heirs + heir.text }

@@ -28,17 +28,17 @@ package struct ClusterFolder: Sendable {
 
     /// Throws unless this is the bucket in which the cluster has written a token.
     package func checkIdentity(token: UInt64) throws(BucketError) {
-        var found: [UInt8] = []
+        var cause =
+            "check that remote.bucket, remote.prefix and remote.endpoint are those of the other servers"
         do throws(BucketError) {
-            found = try bucket.get(keys.identity(token), range: 0..<1024)
+            guard try bucket.get(keys.identity(token), range: 0..<1024) != identity else { return }
         } catch  where error.reason == .missingObject {
             // Reported below, like another content.
+        } catch  where error.reason == .bucket {
+            cause = error.description
         }
-        guard found != identity else { return }
         throw BucketError(
-            .bucket,
-            "the bucket lacks this cluster's object \(keys.identity(token)): check that remote.bucket, "
-                + "remote.prefix and remote.endpoint are those of the other servers")
+            .bucket, "\(BucketReport.identityMissing) \(keys.identity(token)): \(cause)")
     }
 
     // MARK: Points and heirs
@@ -55,7 +55,7 @@ package struct ClusterFolder: Sendable {
 
     /// The clusters that depend on the objects here, ascending.
     ///
-    /// The cluster itself is among them while it and a copy of it both use the folder.
+    /// The cluster itself is among them while it objects to a copy of it, or to a claim.
     package func heirs() throws(BucketError) -> [StoreID] {
         try bucket.names(in: keys.heirs, folders: false) {
             StoreID(text: String($0.dropFirst(keys.heirs.count)))

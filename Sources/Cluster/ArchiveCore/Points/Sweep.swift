@@ -30,6 +30,11 @@ package struct Sweep: Sendable {
         points = remote.points.map(\.name)
     }
 
+    /// Whether the cluster still owns the folders, and may delete in them.
+    package func mayContinue(in remote: RemoteState) -> Bool {
+        !remote.isDisputed && !remote.isHolding && (remote.ownsAncestors || clusters.count == 1)
+    }
+
     /// Deletes the points before the kept ones, unless other clusters depend on the folders.
     ///
     /// A restore writes its marker before it reads a point. So it either finds the point deleted, or is
@@ -56,8 +61,10 @@ package struct Sweep: Sendable {
     private func heirs(in bucket: any Bucket) throws(BucketError) -> [StoreID] {
         var found: Set<StoreID> = []
         for cluster in clusters {
-            let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
-            found.formUnion(heirs.filter { $0 == cluster || !family.contains($0) })
+            let folder = ClusterFolder(of: cluster, in: bucket)
+            found.formUnion(try folder.heirs().filter { $0 == cluster || !family.contains($0) })
+            // An ancestor that runs again needs its own objects.
+            if cluster != clusters[0], try !folder.yields(to: clusters[0]) { found.insert(cluster) }
         }
         return found.sorted()
     }

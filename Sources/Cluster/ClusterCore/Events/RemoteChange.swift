@@ -17,6 +17,7 @@ internal import Bytes
 ///  118 built        u32 attempt, list of u32 places among the seeds
 ///  119 finish       u32 attempt, u8 0, or the state of the point as in ClusterState+Bytes
 ///  120 findings     list of losses as in ArchiveLoss; list of intact logs: topic id, u32 partition
+///  122 ownership    see OwnershipChange
 ///  126 halt         u32 attempt, text reason
 ///  127 abort        u32 attempt
 /// ```
@@ -28,7 +29,7 @@ public struct RemoteChange: Sendable, Equatable {
         /// The announced point is stored.
         case keep(RemoteState.Point, countMax: UInt32)
         case dispute
-        /// The cluster takes over its folder, and those of its ancestors.
+        /// An adoption by an earlier release, of the own folder and those of the ancestors.
         case adopt(lastNumber: UInt64)
         case begin(attempt: UInt32, Restoration)
         case built(attempt: UInt32, seeds: [UInt32])
@@ -38,6 +39,7 @@ public struct RemoteChange: Sendable, Equatable {
         case abort(attempt: UInt32)
         /// The archives of some logs were checked.
         case findings([ArchiveLoss], intact: [LogID])
+        case ownership(OwnershipChange)
     }
 
     static let kinds: ClosedRange<UInt8> = 112...127
@@ -75,6 +77,7 @@ public struct RemoteChange: Sendable, Equatable {
             begin(126, attempt)
             bytes.appendText(reason)
         case .abort(let attempt): begin(127, attempt)
+        case .ownership(let change): change.append(to: &bytes)
         }
     }
 }
@@ -94,6 +97,7 @@ extension RemoteChange {
                 try reader.list(of: ArchiveLoss.init), intact: try reader.list(of: LogID.init))
         case 126: action = .halt(attempt: try reader.integer(), reason: try reader.text())
         case 127: action = .abort(attempt: try reader.integer())
+        case OwnershipChange.kind: action = .ownership(try OwnershipChange(&reader))
         case 119:
             let (attempt, form) = (try reader.integer(UInt32.self), try reader.integer(UInt8.self))
             guard form == 0 || ClusterState.kinds.contains(form) else {

@@ -46,6 +46,8 @@ public struct ClusterLosses: Sendable, Equatable {
     /// a controller.
     public var controller: UInt32?
     public var partitions: [Partition]
+    /// The topics of the newest restore point that the remaining servers have never heard of.
+    package var topicsOnlyInBucket: [String] = []
 
     /// Losses with these values.
     public init(servers: [UInt32], controller: UInt32?, partitions: [Partition]) {

@@ -13,6 +13,11 @@ package struct BucketReport: Sendable, Equatable {
     /// The objects that reads have found missing or damaged; each reason names the offsets.
     package var lostObjects: [ServerReport.Failure] = []
 
+    /// The beginning of the failure of a server whose bucket is not, or no longer, the cluster's.
+    package static let identityMissing = "the bucket lacks this cluster's object"
+
+    var lacksIdentity: Bool { failures.contains { $0.hasPrefix(Self.identityMissing) } }
+
     package init(pointInterval: Int64, uptime: Int64) {
         self.pointInterval = pointInterval
         self.uptime = uptime

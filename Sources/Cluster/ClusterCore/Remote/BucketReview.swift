@@ -23,7 +23,8 @@ struct BucketReview {
     }
 
     var problems: [ClusterProblem] {
-        [restoration, dispute].compactMap(\.self) + LossReview(cluster: survey.cluster).problems
+        [restoration, dispute, unusable].compactMap(\.self)
+            + LossReview(cluster: survey.cluster).problems
             + lostObjects + failures
             + (overduePoint.map { [$0] } ?? [])
     }
@@ -54,13 +55,36 @@ struct BucketReview {
 
     private var dispute: ClusterProblem? {
         guard remote.isDisputed else { return nil }
+        let stopped = "uploads, eviction and deletion have stopped"
+        if let taker = remote.ownership.takenBy {
+            return ClusterProblem(
+                "bucket-taken", like: .foreignCluster,
+                "cluster \(taker.text) has adopted or released this one, and may have deleted its "
+                    + "objects; \(stopped)",
+                remedy: "If that cluster has replaced this one, stop this one. Otherwise take the "
+                    + "objects back: cordwood remote adopt")
+        }
         return ClusterProblem(
             "bucket-disputed", like: .foreignCluster,
-            "the bucket has a restore point that this cluster has not written, so a copy of the "
-                + "cluster uses it or the cluster was rolled back; uploads, eviction and deletion "
-                + "have stopped",
-            remedy: "Stop the copy or give it another remote.prefix, then run "
-                + "`cordwood remote adopt` on the cluster that goes on.")
+            "the bucket has a restore point that this cluster has not written, so the cluster was "
+                + "rolled back or a copy of it uses the bucket; \(stopped)",
+            remedy: "After a start from an older backup or a recovery, the bucket may have records "
+                + "that this cluster lacks: start a new cluster, and run `cordwood cluster restore "
+                + "\(survey.cluster.clusterID?.text ?? "CLUSTER")` there. To go on with this cluster "
+                + "instead, stop any copy; `cordwood remote adopt` then names what would be lost.")
+    }
+
+    private var unusable: ClusterProblem? {
+        let servers = reports.filter(\.bucket.lacksIdentity).map(\.server)
+        guard !servers.isEmpty, remote.token != nil else { return nil }
+        return ClusterProblem(
+            "bucket-unusable", like: .settingsDiffer,
+            "the bucket of \(ClusterSurvey.list(servers)) is not this cluster's; nothing is uploaded "
+                + "or evicted there, and evicted records cannot be read",
+            remedy:
+                "Correct remote.bucket, remote.prefix or remote.endpoint. If the bucket is lost, "
+                + "give all servers an empty one and run `cordwood remote replace`, or go on "
+                + "without one: cordwood remote abandon", servers: servers)
     }
 
     /// The objects that reads have found lost, as long as no check has recorded them.

@@ -44,6 +44,7 @@ extension ClusterState {
             remote.restoration?.obstacle = earlier ?? reason
         case .abort(let attempt): abort(try restoration(of: attempt))
         case .findings(let losses, let intact): remote.note(losses, intact: intact)
+        case .ownership(let change): try remote.decide(change)
         }
     }
 
@@ -76,6 +77,7 @@ extension ClusterState {
             for topic in topics where !TopicName.isInternal(topic.name) {
                 try deleteTopic(topic.id)
             }
+            if featureLevel >= Self.lastCopyLevel { remote.noteOrigin(restoration.point) }
         }
         (remote.attemptCount, remote.restoration) = (attempt, restoration)
     }

@@ -39,7 +39,7 @@ package struct RemoteState: Sendable, Equatable {
     package internal(set) var lastNumber: UInt64 = 0
     /// Ascending by number.
     package internal(set) var points: [Point] = []
-    /// Whether the bucket has a point that this cluster has not written.
+    /// Whether the bucket has a point that this cluster has not written, or a claim on its folder.
     package internal(set) var isDisputed = false
     /// The clusters from which this one was restored, the latest last.
     package internal(set) var ancestors: [StoreID] = []
@@ -51,6 +51,7 @@ package struct RemoteState: Sendable, Equatable {
     /// The logs with missing or damaged objects, ascending.
     package internal(set) var losses: [ArchiveLoss] = []
     package internal(set) var aborted = AbortedRestore()
+    package internal(set) var ownership = Ownership()
 
     init() {}
 
@@ -67,7 +68,8 @@ package struct RemoteState: Sendable, Equatable {
     /// Reads: u8 1 and u64 token, or 0; u64 last number; list of points; u8 flags (1 disputed, 2 owns
     /// its ancestors, 4 restoring); list of ancestors; u32 attempts; any restoration.
     ///
-    /// With flag 8 a list of losses follows, and with flag 16 the leftovers of aborted restores.
+    /// With flag 8 a list of losses follows, with flag 16 the leftovers of aborted restores, and with
+    /// flag 32 the ownership.
     init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         token = try reader.integer(UInt8.self) == 0 ? nil : try reader.integer()
         lastNumber = try reader.integer()
@@ -79,6 +81,7 @@ package struct RemoteState: Sendable, Equatable {
         restoration = flags & 4 == 0 ? nil : try Restoration(&reader)
         if flags & 8 != 0 { note(try reader.list(of: ArchiveLoss.init), intact: []) }
         if flags & 16 != 0 { aborted = try AbortedRestore(&reader) }
+        if flags & 32 != 0 { ownership = try Ownership(&reader) }
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -88,6 +91,7 @@ package struct RemoteState: Sendable, Equatable {
         bytes.appendList(points) { $0.append(to: &$1) }
         let flags = [
             isDisputed, ownsAncestors, restoration != nil, !losses.isEmpty, !aborted.topics.isEmpty,
+            ownership != Ownership(),
         ]
         bytes.append(flags.enumerated().reduce(0) { $0 | ($1.element ? 1 << $1.offset : 0) })
         bytes.appendList(ancestors) { $1.appendBigEndian($0.rawValue) }
@@ -95,5 +99,6 @@ package struct RemoteState: Sendable, Equatable {
         restoration?.append(to: &bytes)
         if !losses.isEmpty { bytes.appendList(losses) { $0.append(to: &$1) } }
         if !aborted.topics.isEmpty { aborted.append(to: &bytes) }
+        if ownership != Ownership() { ownership.append(to: &bytes) }
     }
 }

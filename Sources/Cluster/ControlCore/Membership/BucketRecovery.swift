@@ -46,6 +46,15 @@ struct BucketRecovery {
         }
     }
 
+    /// The topics that were created after the last change that the remaining servers know.
+    func unknownTopics(in source: RestoreSource?) -> [String] {
+        let state = context.state
+        // The other topics that the state lacks were deleted after the point.
+        guard let point = source?.point, state.remote.isForeign(point.name) else { return [] }
+        return point.state.topics.filter { state.topic(id: $0.id) == nil }.map(\.name)
+            .filter { !TopicName.isInternal($0) }
+    }
+
     /// The row that a group without a majority continues from; `nil` if a replica has as much.
     func row(of group: GroupID, in source: RestoreSource?, besides replicas: [RemainingReplica])
         -> PointRow?

@@ -385,6 +385,7 @@ package final class MajorityRecovery {
             of: remains[.metadata]?.map(\.survivor) ?? [])
         {
             losses.controller = id.server
+            losses.topicsOnlyInBucket = bucket.unknownTopics(in: survey.point)
         }
         for topic in context.state.topics {
             for (number, placement) in topic.placements.enumerated() {

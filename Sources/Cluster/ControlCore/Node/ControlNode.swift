@@ -41,6 +41,9 @@ package final class ControlNode {
     package let proposals: Proposals
     package let remote: RemoteChanges
     package let verifier: ArchiveVerifier
+    package let points: PointCatalog
+    package let folders: FolderChanges
+    package let buckets: BucketChanges
     package let mirrors: MirrorChanges
 
     private let context: ControlContext
@@ -103,6 +106,10 @@ package final class ControlNode {
         verifier = ArchiveVerifier(context, bucket, checks)
         restorer = Restorer(context, proposals, metadata, bucket, reconciler, gate)
         remote = RemoteChanges(context, proposals, bucket, gate)
+        points = PointCatalog(context: context)
+        let ownership = OwnershipLog(proposals: proposals, gate: gate)
+        folders = FolderChanges(context, bucket, ownership)
+        buckets = BucketChanges(context, bucket, ownership, topics, defaults)
         mirrors = MirrorChanges(context, proposals, gate)
         recovery = MajorityRecovery(context, proposals, metadata, peers)
         producerIDs = ProducerIDs(context, proposals, gate)
@@ -121,6 +128,7 @@ package final class ControlNode {
         relay.register(in: &handlers)
         rounds.register(in: &handlers)
         checks.register(in: &handlers)
+        buckets.register(in: &handlers)
         Admission(context, proposals).register(in: &handlers)
 
         if let failure = metadata.apply(snapshot).failure { throw failure }

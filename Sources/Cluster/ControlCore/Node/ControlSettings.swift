@@ -45,6 +45,10 @@ package struct PointSettings: Sendable, Equatable {
     package var sweepCount: UInt64 = 12
     /// The least milliseconds for which a round waits for uploads.
     package var patienceMin: Int64 = 10_000
+    /// `cluster.name`.
+    package var clusterName = "cordwood"
+    /// The endpoint, the bucket and the prefix, in one line.
+    package var location = "bucket"
 
     package init() {}
 }

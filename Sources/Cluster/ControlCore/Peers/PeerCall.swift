@@ -39,6 +39,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case importOffsets = 32
     case endImports = 33
     case archiveStates = 34
+    case bucketUse = 36
 }
 
 /// The request or the response of a call between servers.

@@ -2,7 +2,6 @@
 
 internal import ArchiveCore
 internal import Buckets
-internal import Bytes
 internal import ClusterCore
 internal import Faults
 internal import HostCore
@@ -10,22 +9,35 @@ internal import Replication
 
 /// Decides whether this server may write to its bucket, and keeps its troubles with that.
 ///
-/// It may once it has read the cluster's identity there, and while no other cluster uses the folder.
+/// It may while it finds the cluster's identity there, and no other cluster uses or claims the folder.
 final class BucketWatch {
     /// The kinds of work that can fail.
     enum Work: CaseIterable {
-        case identity, point, sweep, audit, restore
+        case identity, point, sweep, audit, restore, upkeep
     }
 
-    /// Milliseconds between two attempts to write or read the identity.
-    private static let pause: Int64 = 3000
+    /// The parts of the state whose change calls for a look at the bucket, and for a new point.
+    private struct Occasion: Equatable {
+        var token: UInt64?
+        var isDisputed: Bool
+        var origin: Ownership.Origin?
+    }
 
+    /// The most milliseconds between two looks at the bucket after a failure, and otherwise.
+    private static let (retryPause, pause): (Int64, Int64) = (3000, 60_000)
+
+    let identity: BucketIdentity
     private let context: ControlContext
-    private let proposals: Proposals
     private let metadata: MetadataLog
     private let gate: FeatureGate
-    private var verifiedToken: UInt64?
-    private var nextAttempt = Int64.min
+    private let inspector: FolderInspector
+    private let keeper: FolderKeeper
+    /// The token under which the folder was found to be this cluster's alone.
+    private var inspectedToken: UInt64?
+    private var occasion: Occasion?
+    private var isLooking = false
+    private var nextLook = Int64.min
+    private var wantsPoint = false
     private var failures: [Work: String] = [:]
     private var permit = ArchivePermit()
 
@@ -33,15 +45,22 @@ final class BucketWatch {
         _ context: ControlContext, _ proposals: Proposals, _ metadata: MetadataLog,
         _ gate: FeatureGate
     ) {
-        (self.context, self.proposals, self.metadata, self.gate) = (
-            context, proposals, metadata, gate
-        )
+        (self.context, self.metadata, self.gate) = (context, metadata, gate)
+        let log = OwnershipLog(proposals: proposals, gate: gate)
+        identity = BucketIdentity(context, log)
+        inspector = FolderInspector(context: context, log: log)
+        keeper = FolderKeeper(context, log)
     }
 
     private var remote: RemoteState { context.state.remote }
 
     /// Whether the bucket is the cluster's.
-    var isVerified: Bool { verifiedToken != nil && verifiedToken == remote.token }
+    var isVerified: Bool { identity.isFound }
+
+    /// Whether the last look at the bucket has found it, and found it to be the cluster's.
+    var isInUse: Bool { isVerified && failures[.identity] == nil }
+
+    private var isInspected: Bool { inspectedToken != nil && inspectedToken == remote.token }
 
     /// Throws unless the bucket is the cluster's.
     func requireVerified() throws(Fault) {
@@ -52,6 +71,11 @@ final class BucketWatch {
         throw Fault(
             .unreachable, failures[.identity] ?? "the server has not reached its bucket yet")
     }
+
+    /// Whether the kept points may have become useless since the last call, so that a new one is due.
+    func takeWishForPoint() -> Bool { exchange(&wantsPoint, with: false) }
+
+    // MARK: Troubles
 
     /// Notes the outcome of some work; `nil` for a success.
     func note(_ failure: String?, of work: Work) {
@@ -74,12 +98,23 @@ final class BucketWatch {
 
     /// Tells the replicas what they may do, if that has changed.
     func follow() {
+        let present = Occasion(
+            token: remote.token, isDisputed: remote.isDisputed, origin: remote.ownership.origin)
+        if let last = exchange(&occasion, with: present), last != present {
+            nextLook = .min
+            wantsPoint = wantsPoint || last.token != nil
+            if present.token == nil { failures = [:] }
+        }
         var next = ArchivePermit()
-        if isVerified, !remote.isDisputed { next.cluster = context.clusterID }
-        next.failures = Work.allCases.compactMap { failures[$0] }
+        if isVerified, isInspected, !remote.isDisputed { next.cluster = context.clusterID }
+        for failure in Work.allCases.compactMap({ failures[$0] })
+        where !next.failures.contains(failure) {
+            next.failures.append(failure)
+        }
         if context.settings.remote == nil, remote.token != nil {
             next.failures = [
-                "the cluster has a bucket, but remote.bucket is not set on this server"
+                "the cluster has a bucket, but remote.bucket is not set on this server; set it, or "
+                    + "give the bucket up with cordwood remote abandon"
             ]
         }
         guard next != permit else { return }
@@ -87,94 +122,64 @@ final class BucketWatch {
         context.command(.permitArchiving(next))
     }
 
+    // MARK: Looking at the bucket
+
     func keepUp() {
-        if !metadata.isControlling { (failures[.point], failures[.sweep]) = (nil, nil) }
+        if !metadata.isControlling {
+            for work in [Work.point, .sweep, .upkeep] { failures[work] = nil }
+        }
         follow()
+        identity.record()
         let now = context.now.milliseconds
-        guard context.settings.remote != nil, !isVerified, now >= nextAttempt else { return }
+        guard let settings = context.settings.remote, !isLooking, now >= nextLook else { return }
+        let mayFound = metadata.isControlling && gate.level >= ClusterState.objectStorageLevel
+        guard remote.token != nil || mayFound else { return }
+        // Turns are not exactly a second apart.
+        (isLooking, nextLook) = (true, now + min(Self.pause, settings.interval) * 9 / 10)
         let finish: Completion<Void> = { [self] result in
-            nextAttempt = context.now.milliseconds + Self.pause
+            isLooking = false
+            if case .failure(let fault) = result, fault != .disputed {
+                nextLook = min(nextLook, context.now.milliseconds + Self.retryPause)
+            }
             note(result, of: .identity)
             follow()
         }
-        if let token = remote.token {
-            nextAttempt = .max
-            verify(token, then: finish)
-        } else if metadata.isControlling, gate.level >= ClusterState.objectStorageLevel {
-            nextAttempt = .max
-            found(then: finish)
-        }
+        identity.establish(then: step(of: finish) { [self] in inspectIfDue(then: finish) })
     }
 
-    private func verify(_ token: UInt64, then completion: @escaping Completion<Void>) {
-        let cluster = context.clusterID
-        context.inBucket { bucket throws(BucketError) in
-            try ClusterFolder(of: cluster, in: bucket).checkIdentity(token: token)
-        } then: { [self] result in
-            if case .success = result { verifiedToken = token }
+    /// Inspects the folder before this server's first upload, and while no round does it.
+    private func inspectIfDue(then completion: @escaping Completion<Void>) {
+        note(nil, of: .identity)
+        let lacksRounds = remote.isDisputed || remote.restoration != nil
+        let isDue = lacksRounds && metadata.isControlling || !isInspected && !remote.isDisputed
+        isDue ? inspect(then: completion) : completion(.success(()))
+    }
+
+    /// Continues if the cluster's folder has its identity, and no other cluster uses or claims it.
+    func checkFolder(then completion: @escaping Completion<Void>) {
+        identity.verify { [self] result in
+            guard case .failure = result else { return inspect(then: completion) }
+            if !isVerified { nextLook = .min }
+            follow()
             completion(result)
         }
     }
 
-    /// Makes this server's bucket the cluster's.
-    private func found(then completion: @escaping Completion<Void>) {
-        let (cluster, token) = (context.clusterID, context.random.next())
-        let written = step(of: completion) { [self] (_: Void) throws(Fault) in
-            try gate.mark(ClusterState.objectStorageLevel)
-            proposals.submit(
-                { _ in [ClusterEvent(.found(token: token))] },
-                then: step(of: completion) { [self] _ in
-                    verify(remote.token ?? token, then: completion)
-                })
-        }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                try ClusterFolder(of: cluster, in: bucket).writeIdentity(token: token)
-            }, then: written)
-    }
-
-    /// Continues if the cluster's folder has its identity, and no point of another cluster.
-    ///
-    /// Such a point is from a copy of this cluster, or from before this one was rolled back. The marker
-    /// keeps that cluster from deleting the objects of this one.
-    func checkFolder(then completion: @escaping Completion<Void>) {
-        guard let token = remote.token else { return completion(.failure(.noBucket)) }
-        let cluster = context.clusterID
-        let listed = step(of: completion) { [self] (points: [PointName]) in
-            // A state from before the listing may lack a point of the next controller.
-            proposals.catchUp(
-                then: step(of: completion) { [self] in
-                    guard points.contains(where: remote.isForeign) else {
-                        return completion(.success(()))
-                    }
-                    dispute(then: completion)
-                })
-        }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                let folder = ClusterFolder(of: cluster, in: bucket)
-                try folder.checkIdentity(token: token)
-                return try folder.points()
-            }, then: listed)
-    }
-
-    private func dispute(then completion: @escaping Completion<Void>) {
-        let (cluster, number) = (context.clusterID, remote.lastNumber)
-        context.log(
-            .error, "the bucket has a restore point of a copy of this cluster; uploads stop")
-        let marked = step(of: completion) { [self] (_: Void) in
-            proposals.submit(
-                { $0.remote.lastNumber == number ? [ClusterEvent(.dispute)] : [] },
-                then: step(of: completion) { _ throws(Fault) in throw .disputed })
-        }
-        context.inBucket(
-            { bucket throws(BucketError) in
-                try ClusterFolder(of: cluster, in: bucket).add(heir: cluster)
-            }, then: marked)
+    private func inspect(then completion: @escaping Completion<Void>) {
+        let token = remote.token
+        inspector.inspect(
+            then: step(of: completion) { [self] (points: [PointName]) in
+                inspectedToken = token
+                follow()
+                if metadata.isControlling {
+                    keeper.run(after: points) { self.note($0, of: .upkeep) }
+                }
+                completion(.success(()))
+            })
     }
 }
 
 extension Fault {
     static let disputed = Fault(
-        .invalidArgument, "the bucket has a restore point that this cluster has not written")
+        .invalidArgument, "another cluster uses or claims this one's folder")
 }

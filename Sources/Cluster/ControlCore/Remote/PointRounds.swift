@@ -78,6 +78,7 @@ final class PointRounds {
         due =
             due ?? now.milliseconds + settings.interval
             - min(max(0, age ?? .max), settings.interval)
+        if watch.takeWishForPoint() { due = now.milliseconds }
         guard !isRunning, now.milliseconds >= due ?? .max, watch.isVerified, !remote.isDisputed,
             remote.restoration == nil
         else { return }

@@ -2,14 +2,14 @@
 
 internal import ArchiveCore
 internal import Buckets
-package import ClusterCore
+internal import ClusterCore
 package import Faults
 internal import HostCore
 internal import RaftCore
 internal import Records
 internal import Replication
 
-/// An operator's requests about the bucket: listing and restoring points, adopting and releasing.
+/// An operator's requests to restore a point.
 package final class RemoteChanges {
     /// Milliseconds for which the servers are asked whether they have records.
     private static let surveyTime: Int64 = 5000
@@ -24,88 +24,6 @@ package final class RemoteChanges {
     ) {
         (self.context, self.proposals, self.watch, self.gate) = (context, proposals, watch, gate)
     }
-
-    /// Lists the points of one cluster in the bucket, or of all.
-    ///
-    /// - Parameter limit: The most points of each cluster to read.
-    package func points(
-        of cluster: StoreID?, limit: Int, then completion: @escaping Completion<[PointListing]>
-    ) {
-        context.inBucket(
-            { bucket throws(BucketError) in
-                var listings: [PointListing] = []
-                let clusters =
-                    if let cluster { [cluster] } else { try ClusterFolder.clusters(in: bucket) }
-                for cluster in clusters {
-                    let folder = ClusterFolder(of: cluster, in: bucket)
-                    let names = try folder.points()
-                    var listing = PointListing(
-                        cluster: cluster, count: names.count, points: [], heirs: try folder.heirs())
-                    for name in names.suffix(max(0, limit)).reversed() {
-                        do throws(BucketError) {
-                            listing.points.append(
-                                try RestorePoint.header(name, of: cluster, in: bucket))
-                        } catch  where error.isLoss {
-                            // It has just expired, or cannot be restored.
-                        }
-                    }
-                    listings.append(listing)
-                }
-                return listings
-            }, then: completion)
-    }
-
-    // MARK: Adopting and releasing
-
-    /// Declares this cluster the only one that uses its folder and those of its ancestors.
-    ///
-    /// The points of a copy are deleted at once, and those of the ancestors by the next sweep.
-    package func adopt(then completion: @escaping Completion<Void>) throws(Fault) {
-        try watch.requireVerified()
-        let cluster = context.clusterID
-        let cleared = step(of: completion) { [self] (number: UInt64) in
-            proposals.submit(
-                { _ in [ClusterEvent(.adopt(lastNumber: number))] }, then: finishing(completion))
-        }
-        let current = step(of: completion) { [context] (_: Void) in
-            let remote = context.state.remote
-            context.inBucket(
-                { bucket throws(BucketError) in
-                    let folder = ClusterFolder(of: cluster, in: bucket)
-                    let points = remote.isDisputed ? try folder.points() : []
-                    try folder.delete(points.filter(remote.isForeign))
-                    // A copy that has written no point leaves its marker without a dispute here.
-                    try folder.remove(heir: cluster)
-                    return points.last?.number ?? 0
-                }, then: cleared)
-        }
-        proposals.catchUp(then: current)
-    }
-
-    /// Declares that a cluster no longer needs the objects of this one, or of its ancestors.
-    package func release(_ heir: StoreID, then completion: @escaping Completion<Void>) throws(Fault)
-    {
-        try watch.requireVerified()
-        let clusters = context.state.remote.ancestors + [context.clusterID]
-        context.run(
-            { bucket throws(Fault) in
-                let count = try onBucket { () throws(BucketError) in
-                    var count = 0
-                    for folder in clusters.map({ ClusterFolder(of: $0, in: bucket) })
-                    where try folder.heirs().contains(heir) {
-                        try folder.remove(heir: heir)
-                        count += 1
-                    }
-                    return count
-                }
-                guard count == 0 else { return }
-                throw Fault(
-                    .invalidArgument, "cluster \(heir.text) does not use the objects of this one",
-                    hint: "cordwood remote points lists the heirs.")
-            }, then: completion)
-    }
-
-    // MARK: Restoring
 
     /// Says what a point brings back, and begins to restore it if that is confirmed.
     ///

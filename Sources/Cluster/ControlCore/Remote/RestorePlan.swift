@@ -90,13 +90,3 @@ extension RestorePlan.Loss {
         "\(log) lacks offsets from \(offsets.lowerBound) and before \(offsets.upperBound): \(reason)"
     }
 }
-
-/// The restore points and the heirs of one cluster in a bucket.
-package struct PointListing: Sendable, Equatable {
-    package var cluster: StoreID
-    /// The number of stored points.
-    package var count: Int
-    /// The newest of them that can be read, the newest first.
-    package var points: [RemoteState.Point]
-    package var heirs: [StoreID]
-}

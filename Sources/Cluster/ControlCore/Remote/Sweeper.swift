@@ -37,8 +37,12 @@ final class Sweeper {
     /// - Parameter decided: Called once the next round may begin.
     func begin(decided: @escaping () -> Void) {
         guard !isRunning else { return decided() }
-        isRunning = true
         let remote = context.state.remote
+        guard !remote.isHolding else {
+            end(.success(()))
+            return decided()
+        }
+        isRunning = true
         let failed: Completion<Void> = { [self] result in
             decided()
             end(result)
@@ -52,10 +56,12 @@ final class Sweeper {
                         + "stop the copy, then run cordwood remote adopt")
             }
             guard !isHeldByHeirs else {
+                let heirs = found.heirs.filter { remote.ownership.release(of: $0) == nil }
+                guard !heirs.isEmpty else { return failed(.success(())) }
                 throw Fault(
                     .storageFailed,
                     "nothing is deleted in the bucket while other clusters use its objects: "
-                        + found.heirs.map(\.text).joined(separator: ", ")
+                        + heirs.map(\.text).joined(separator: ", ")
                         + "; run cordwood remote release for each that is gone")
             }
             // A topic that is created after this state has no folder in the listing.
@@ -105,7 +111,9 @@ final class Sweeper {
             end(loss.map { .failure($0) } ?? result)
         }
         forEach(due[...], then: finish) { [self] log, done in
-            guard !context.state.remote.isDisputed else { return done(.failure(.disputed)) }
+            guard sweep.mayContinue(in: context.state.remote) else {
+                return done(.failure(.disputed))
+            }
             let isGone = !topics.contains(log.topic)
             // Any object may be the last copy of some records, or the way to them.
             guard isGone || context.state.remote.loss(of: log) == nil else {

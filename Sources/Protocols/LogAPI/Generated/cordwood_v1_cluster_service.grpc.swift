@@ -191,6 +191,19 @@ public enum Cordwood_V1_ClusterService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "PreviewBucketChange" metadata.
+        public enum PreviewBucketChange: Sendable {
+            /// Request type for "PreviewBucketChange".
+            public typealias Input = Cordwood_V1_PreviewBucketChangeRequest
+            /// Response type for "PreviewBucketChange".
+            public typealias Output = Cordwood_V1_PreviewBucketChangeResponse
+            /// Descriptor for "PreviewBucketChange".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "PreviewBucketChange",
+                type: .unary
+            )
+        }
         /// Namespace for "AdoptBucket" metadata.
         public enum AdoptBucket: Sendable {
             /// Request type for "AdoptBucket".
@@ -214,6 +227,32 @@ public enum Cordwood_V1_ClusterService: Sendable {
             public static let descriptor = GRPCCore.MethodDescriptor(
                 service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
                 method: "ReleaseHeir",
+                type: .unary
+            )
+        }
+        /// Namespace for "ReplaceBucket" metadata.
+        public enum ReplaceBucket: Sendable {
+            /// Request type for "ReplaceBucket".
+            public typealias Input = Cordwood_V1_ReplaceBucketRequest
+            /// Response type for "ReplaceBucket".
+            public typealias Output = Cordwood_V1_ReplaceBucketResponse
+            /// Descriptor for "ReplaceBucket".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "ReplaceBucket",
+                type: .unary
+            )
+        }
+        /// Namespace for "AbandonBucket" metadata.
+        public enum AbandonBucket: Sendable {
+            /// Request type for "AbandonBucket".
+            public typealias Input = Cordwood_V1_AbandonBucketRequest
+            /// Response type for "AbandonBucket".
+            public typealias Output = Cordwood_V1_AbandonBucketResponse
+            /// Descriptor for "AbandonBucket".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.ClusterService"),
+                method: "AbandonBucket",
                 type: .unary
             )
         }
@@ -336,8 +375,11 @@ public enum Cordwood_V1_ClusterService: Sendable {
             RestoreCluster.descriptor,
             AbortRestore.descriptor,
             VerifyObjects.descriptor,
+            PreviewBucketChange.descriptor,
             AdoptBucket.descriptor,
             ReleaseHeir.descriptor,
+            ReplaceBucket.descriptor,
+            AbandonBucket.descriptor,
             AddMirror.descriptor,
             ListMirrors.descriptor,
             PauseMirror.descriptor,
@@ -621,12 +663,32 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_VerifyObjectsResponse>
 
+        /// Handle the "PreviewBucketChange" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what one of the next four calls would do, and changes nothing.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PreviewBucketChangeRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PreviewBucketChangeResponse` messages.
+        func previewBucketChange(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewBucketChangeResponse>
+
         /// Handle the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-        /// > clusters that it was restored from. Their other restore points are deleted.
+        /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+        /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+        /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+        /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_AdoptBucketRequest` messages.
@@ -644,7 +706,7 @@ extension Cordwood_V1_ClusterService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
         ///
         /// - Parameters:
         ///   - request: A streaming request of `Cordwood_V1_ReleaseHeirRequest` messages.
@@ -657,6 +719,43 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReleaseHeirRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse>
+
+        /// Handle the "ReplaceBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+        /// > offsets are reported as a problem until `DeleteRecords` removes them.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ReplaceBucketRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ReplaceBucketResponse` messages.
+        func replaceBucket(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReplaceBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReplaceBucketResponse>
+
+        /// Handle the "AbandonBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_AbandonBucketRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_AbandonBucketResponse` messages.
+        func abandonBucket(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_AbandonBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AbandonBucketResponse>
 
         /// Handle the "AddMirror" method.
         ///
@@ -1062,12 +1161,32 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_VerifyObjectsResponse>
 
+        /// Handle the "PreviewBucketChange" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what one of the next four calls would do, and changes nothing.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewBucketChangeRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PreviewBucketChangeResponse` message.
+        func previewBucketChange(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewBucketChangeResponse>
+
         /// Handle the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-        /// > clusters that it was restored from. Their other restore points are deleted.
+        /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+        /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+        /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+        /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
@@ -1085,7 +1204,7 @@ extension Cordwood_V1_ClusterService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
@@ -1098,6 +1217,43 @@ extension Cordwood_V1_ClusterService {
             request: GRPCCore.ServerRequest<Cordwood_V1_ReleaseHeirRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>
+
+        /// Handle the "ReplaceBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+        /// > offsets are reported as a problem until `DeleteRecords` removes them.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReplaceBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ReplaceBucketResponse` message.
+        func replaceBucket(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ReplaceBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReplaceBucketResponse>
+
+        /// Handle the "AbandonBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbandonBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_AbandonBucketResponse` message.
+        func abandonBucket(
+            request: GRPCCore.ServerRequest<Cordwood_V1_AbandonBucketRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AbandonBucketResponse>
 
         /// Handle the "AddMirror" method.
         ///
@@ -1501,12 +1657,32 @@ extension Cordwood_V1_ClusterService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_VerifyObjectsResponse
 
+        /// Handle the "PreviewBucketChange" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what one of the next four calls would do, and changes nothing.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PreviewBucketChangeRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PreviewBucketChangeResponse` to respond with.
+        func previewBucketChange(
+            request: Cordwood_V1_PreviewBucketChangeRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PreviewBucketChangeResponse
+
         /// Handle the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-        /// > clusters that it was restored from. Their other restore points are deleted.
+        /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+        /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+        /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+        /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_AdoptBucketRequest` message.
@@ -1524,7 +1700,7 @@ extension Cordwood_V1_ClusterService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
         ///
         /// - Parameters:
         ///   - request: A `Cordwood_V1_ReleaseHeirRequest` message.
@@ -1537,6 +1713,43 @@ extension Cordwood_V1_ClusterService {
             request: Cordwood_V1_ReleaseHeirRequest,
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_ReleaseHeirResponse
+
+        /// Handle the "ReplaceBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+        /// > offsets are reported as a problem until `DeleteRecords` removes them.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ReplaceBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ReplaceBucketResponse` to respond with.
+        func replaceBucket(
+            request: Cordwood_V1_ReplaceBucketRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ReplaceBucketResponse
+
+        /// Handle the "AbandonBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_AbandonBucketRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_AbandonBucketResponse` to respond with.
+        func abandonBucket(
+            request: Cordwood_V1_AbandonBucketRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_AbandonBucketResponse
 
         /// Handle the "AddMirror" method.
         ///
@@ -1834,6 +2047,17 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.PreviewBucketChange.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewBucketChangeRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewBucketChangeResponse>(),
+            handler: { request, context in
+                try await self.previewBucketChange(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_ClusterService.Method.AdoptBucket.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AdoptBucketRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AdoptBucketResponse>(),
@@ -1850,6 +2074,28 @@ extension Cordwood_V1_ClusterService.StreamingServiceProtocol {
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReleaseHeirResponse>(),
             handler: { request, context in
                 try await self.releaseHeir(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.ReplaceBucket.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReplaceBucketRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReplaceBucketResponse>(),
+            handler: { request, context in
+                try await self.replaceBucket(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
+            forMethod: Cordwood_V1_ClusterService.Method.AbandonBucket.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AbandonBucketRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AbandonBucketResponse>(),
+            handler: { request, context in
+                try await self.abandonBucket(
                     request: request,
                     context: context
                 )
@@ -2092,6 +2338,17 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         return GRPCCore.StreamingServerResponse(single: response)
     }
 
+    public func previewBucketChange(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewBucketChangeResponse> {
+        let response = try await self.previewBucketChange(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
     public func adoptBucket(
         request: GRPCCore.StreamingServerRequest<Cordwood_V1_AdoptBucketRequest>,
         context: GRPCCore.ServerContext
@@ -2108,6 +2365,28 @@ extension Cordwood_V1_ClusterService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReleaseHeirResponse> {
         let response = try await self.releaseHeir(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func replaceBucket(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ReplaceBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ReplaceBucketResponse> {
+        let response = try await self.replaceBucket(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func abandonBucket(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_AbandonBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AbandonBucketResponse> {
+        let response = try await self.abandonBucket(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -2375,6 +2654,19 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
         )
     }
 
+    public func previewBucketChange(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewBucketChangeResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PreviewBucketChangeResponse>(
+            message: try await self.previewBucketChange(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
     public func adoptBucket(
         request: GRPCCore.ServerRequest<Cordwood_V1_AdoptBucketRequest>,
         context: GRPCCore.ServerContext
@@ -2394,6 +2686,32 @@ extension Cordwood_V1_ClusterService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_ReleaseHeirResponse>(
             message: try await self.releaseHeir(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func replaceBucket(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ReplaceBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ReplaceBucketResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ReplaceBucketResponse>(
+            message: try await self.replaceBucket(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func abandonBucket(
+        request: GRPCCore.ServerRequest<Cordwood_V1_AbandonBucketRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AbandonBucketResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_AbandonBucketResponse>(
+            message: try await self.abandonBucket(
                 request: request.message,
                 context: context
             ),
@@ -2829,12 +3147,37 @@ extension Cordwood_V1_ClusterService {
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_VerifyObjectsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
+        /// Call the "PreviewBucketChange" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what one of the next four calls would do, and changes nothing.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewBucketChangeRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewBucketChangeRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewBucketChangeResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func previewBucketChange<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewBucketChangeRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewBucketChangeResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewBucketChangeResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
         /// Call the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-        /// > clusters that it was restored from. Their other restore points are deleted.
+        /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+        /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+        /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+        /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
@@ -2857,7 +3200,7 @@ extension Cordwood_V1_ClusterService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
@@ -2874,6 +3217,53 @@ extension Cordwood_V1_ClusterService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReleaseHeirResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReleaseHeirResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ReplaceBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+        /// > offsets are reported as a problem until `DeleteRecords` removes them.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReplaceBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReplaceBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReplaceBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func replaceBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReplaceBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReplaceBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReplaceBucketResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReplaceBucketResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "AbandonBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbandonBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AbandonBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AbandonBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func abandonBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AbandonBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AbandonBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AbandonBucketResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbandonBucketResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "AddMirror" method.
@@ -3536,12 +3926,48 @@ extension Cordwood_V1_ClusterService {
             )
         }
 
+        /// Call the "PreviewBucketChange" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Says what one of the next four calls would do, and changes nothing.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewBucketChangeRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewBucketChangeRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewBucketChangeResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func previewBucketChange<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewBucketChangeRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewBucketChangeResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewBucketChangeResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.PreviewBucketChange.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
         /// Call the "AdoptBucket" method.
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-        /// > clusters that it was restored from. Their other restore points are deleted.
+        /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+        /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+        /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+        /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
@@ -3575,7 +4001,7 @@ extension Cordwood_V1_ClusterService {
         ///
         /// > Source IDL Documentation:
         /// >
-        /// > Declares that a cluster that was restored from this one no longer needs its objects.
+        /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
         ///
         /// - Parameters:
         ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
@@ -3598,6 +4024,75 @@ extension Cordwood_V1_ClusterService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_ClusterService.Method.ReleaseHeir.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ReplaceBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+        /// > offsets are reported as a problem until `DeleteRecords` removes them.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ReplaceBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ReplaceBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ReplaceBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func replaceBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ReplaceBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ReplaceBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ReplaceBucketResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReplaceBucketResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.ReplaceBucket.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "AbandonBucket" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_AbandonBucketRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_AbandonBucketRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_AbandonBucketResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func abandonBucket<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_AbandonBucketRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_AbandonBucketRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AbandonBucketResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbandonBucketResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_ClusterService.Method.AbandonBucket.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -4272,12 +4767,43 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewBucketChange" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what one of the next four calls would do, and changes nothing.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PreviewBucketChangeRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewBucketChange<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PreviewBucketChangeRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewBucketChangeResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.previewBucketChange(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewBucketChangeRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewBucketChangeResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "AdoptBucket" method.
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-    /// > clusters that it was restored from. Their other restore points are deleted.
+    /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+    /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+    /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+    /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_AdoptBucketRequest` message.
@@ -4306,7 +4832,7 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Declares that a cluster that was restored from this one no longer needs its objects.
+    /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
     ///
     /// - Parameters:
     ///   - request: A request containing a single `Cordwood_V1_ReleaseHeirRequest` message.
@@ -4326,6 +4852,65 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             request: request,
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReleaseHeirRequest>(),
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReleaseHeirResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReplaceBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+    /// > offsets are reported as a problem until `DeleteRecords` removes them.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ReplaceBucketRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func replaceBucket<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ReplaceBucketRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReplaceBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.replaceBucket(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ReplaceBucketRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ReplaceBucketResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AbandonBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_AbandonBucketRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func abandonBucket<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_AbandonBucketRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbandonBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.abandonBucket(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_AbandonBucketRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_AbandonBucketResponse>(),
             options: options,
             onResponse: handleResponse
         )
@@ -5009,12 +5594,47 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewBucketChange" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Says what one of the next four calls would do, and changes nothing.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewBucketChange<Result>(
+        _ message: Cordwood_V1_PreviewBucketChangeRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewBucketChangeResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PreviewBucketChangeRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.previewBucketChange(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "AdoptBucket" method.
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Declares this cluster the only one that uses its folder in the bucket, and the folders of the
-    /// > clusters that it was restored from. Their other restore points are deleted.
+    /// > Takes this cluster's folder in the bucket back from a copy or a claim; otherwise takes over the
+    /// > folders of the clusters that it was restored from. Their restore points are deleted later. Fails
+    /// > if another affected cluster writes a point while it is watched. If the watch needs more than
+    /// > 10 s, the call fails with DEADLINE_EXCEEDED, and a repetition at the same server continues it.
     ///
     /// - Parameters:
     ///   - message: request message to send.
@@ -5047,7 +5667,7 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
     ///
     /// > Source IDL Documentation:
     /// >
-    /// > Declares that a cluster that was restored from this one no longer needs its objects.
+    /// > Declares that a cluster is gone for good, and needs no objects. Watches it like `AdoptBucket`.
     ///
     /// - Parameters:
     ///   - message: request message to send.
@@ -5070,6 +5690,73 @@ extension Cordwood_V1_ClusterService.ClientProtocol {
             metadata: metadata
         )
         return try await self.releaseHeir(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "ReplaceBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Makes the empty bucket of the servers' settings the cluster's, in place of a lost one. The lost
+    /// > offsets are reported as a problem until `DeleteRecords` removes them.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func replaceBucket<Result>(
+        _ message: Cordwood_V1_ReplaceBucketRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ReplaceBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ReplaceBucketRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.replaceBucket(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
+    /// Call the "AbandonBucket" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Ends the tiering of all topics, and forgets the bucket, which no server reaches.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func abandonBucket<Result>(
+        _ message: Cordwood_V1_AbandonBucketRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AbandonBucketResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_AbandonBucketRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.abandonBucket(
             request: request,
             options: options,
             onResponse: handleResponse

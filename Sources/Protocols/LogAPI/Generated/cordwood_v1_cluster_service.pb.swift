@@ -323,6 +323,10 @@ public nonisolated struct Cordwood_V1_RecoverClusterResponse: Sendable {
   /// The partitions whose remaining replicas cannot elect a leader.
   public var partitions: [Cordwood_V1_PartitionLoss] = []
 
+  /// The topics of the newest restore point that the remaining servers have never heard of. Only a
+  /// restore into a new cluster brings them back.
+  public var topicsOnlyInBucket: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1149,7 +1153,7 @@ nonisolated extension Cordwood_V1_RecoverClusterRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RecoverClusterResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}lost_servers\0\u{1}controller\0\u{1}partitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}lost_servers\0\u{1}controller\0\u{1}partitions\0\u{3}topics_only_in_bucket\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1160,6 +1164,7 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
       case 1: try { try decoder.decodeRepeatedInt32Field(value: &self.lostServers) }()
       case 2: try { try decoder.decodeSingularInt32Field(value: &self.controller) }()
       case 3: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.topicsOnlyInBucket) }()
       default: break
       }
     }
@@ -1175,6 +1180,9 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
     if !self.partitions.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.partitions, fieldNumber: 3)
     }
+    if !self.topicsOnlyInBucket.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.topicsOnlyInBucket, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1182,6 +1190,7 @@ nonisolated extension Cordwood_V1_RecoverClusterResponse: SwiftProtobuf.Message,
     if lhs.lostServers != rhs.lostServers {return false}
     if lhs.controller != rhs.controller {return false}
     if lhs.partitions != rhs.partitions {return false}
+    if lhs.topicsOnlyInBucket != rhs.topicsOnlyInBucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -76,7 +76,8 @@ public nonisolated struct Cordwood_V1_RemoteStatus: @unchecked Sendable {
     set {_uniqueStorage()._pointCount = newValue}
   }
 
-  /// Whether the bucket has a point that this cluster has not written. Uploads then stop.
+  /// Whether the bucket has a point that this cluster has not written, or a claim on its folder.
+  /// Uploads then stop.
   public var disputed: Bool {
     get {_storage._disputed}
     set {_uniqueStorage()._disputed = newValue}
@@ -114,6 +115,24 @@ public nonisolated struct Cordwood_V1_RemoteStatus: @unchecked Sendable {
   public var topicsNotUploaded: [String] {
     get {_storage._topicsNotUploaded}
     set {_uniqueStorage()._topicsNotUploaded = newValue}
+  }
+
+  /// The id of the cluster that has adopted or released this one. Empty if none has.
+  public var takenBy: String {
+    get {_storage._takenBy}
+    set {_uniqueStorage()._takenBy = newValue}
+  }
+
+  /// The number of further points before sweeps delete again, after an adoption or a new identity.
+  public var heldPoints: UInt64 {
+    get {_storage._heldPoints}
+    set {_uniqueStorage()._heldPoints = newValue}
+  }
+
+  /// The ids of the released clusters whose objects are still kept.
+  public var released: [String] {
+    get {_storage._released}
+    set {_uniqueStorage()._released = newValue}
   }
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -175,7 +194,7 @@ public nonisolated struct Cordwood_V1_ListRestorePointsRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The id of a cluster. Empty means all clusters in the bucket.
+  /// The id of a cluster, or the name of any number of them. Empty means all clusters in the bucket.
   public var cluster: String = String()
 
   /// The most points of each cluster, up to 1000. 0 means 10.
@@ -221,6 +240,12 @@ public nonisolated struct Cordwood_V1_StoredCluster: Sendable {
   /// The ids of the clusters that need its objects, since they were restored from it.
   public var heirs: [String] = []
 
+  /// Its `cluster.name`. Empty if it has not stored that.
+  public var name: String = String()
+
+  /// The id of the cluster that has adopted or released it. Empty if none has.
+  public var claimedBy: String = String()
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -232,7 +257,7 @@ public nonisolated struct Cordwood_V1_RestoreClusterRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The id of the cluster that has written it.
+  /// The id of the cluster that has written it, or its name if no other cluster has that.
   public var cluster: String = String()
 
   /// Its number. Absent means the point of the restore that is under way, or else the newest.
@@ -464,11 +489,143 @@ public nonisolated struct Cordwood_V1_RestoredTopic: Sendable {
   fileprivate var _timeMs: Int64? = nil
 }
 
+/// The consequences of a change of the bucket.
+public nonisolated struct Cordwood_V1_BucketPlan: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The effects, as text for people. Empty if there is nothing to change.
+  public var effects: [String] = []
+
+  /// The records of which no other copy is known.
+  public var losses: [Cordwood_V1_LostOffsets] = []
+
+  /// The milliseconds for which other clusters have yet to be watched for new restore points.
+  public var watchMs: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// Consecutive offsets of a partition.
+public nonisolated struct Cordwood_V1_LostOffsets: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topic's name.
+  public var topic: String = String()
+
+  /// The partition's number.
+  public var partition: Int32 = 0
+
+  /// The first offset.
+  public var startOffset: Int64 = 0
+
+  /// The offset after the last one.
+  public var endOffset: Int64 = 0
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The change to preview.
+public nonisolated struct Cordwood_V1_PreviewBucketChangeRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The request of the change; its `accept_loss` has no effect on the plan.
+  public var change: Cordwood_V1_PreviewBucketChangeRequest.OneOf_Change? = nil
+
+  /// An adoption.
+  public var adopt: Cordwood_V1_AdoptBucketRequest {
+    get {
+      if case .adopt(let v)? = change {return v}
+      return Cordwood_V1_AdoptBucketRequest()
+    }
+    set {change = .adopt(newValue)}
+  }
+
+  /// A release.
+  public var release: Cordwood_V1_ReleaseHeirRequest {
+    get {
+      if case .release(let v)? = change {return v}
+      return Cordwood_V1_ReleaseHeirRequest()
+    }
+    set {change = .release(newValue)}
+  }
+
+  /// A replacement.
+  public var replace: Cordwood_V1_ReplaceBucketRequest {
+    get {
+      if case .replace(let v)? = change {return v}
+      return Cordwood_V1_ReplaceBucketRequest()
+    }
+    set {change = .replace(newValue)}
+  }
+
+  /// The end of object storage.
+  public var abandon: Cordwood_V1_AbandonBucketRequest {
+    get {
+      if case .abandon(let v)? = change {return v}
+      return Cordwood_V1_AbandonBucketRequest()
+    }
+    set {change = .abandon(newValue)}
+  }
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  /// The request of the change; its `accept_loss` has no effect on the plan.
+  public nonisolated enum OneOf_Change: Equatable, Sendable {
+    /// An adoption.
+    case adopt(Cordwood_V1_AdoptBucketRequest)
+    /// A release.
+    case release(Cordwood_V1_ReleaseHeirRequest)
+    /// A replacement.
+    case replace(Cordwood_V1_ReplaceBucketRequest)
+    /// The end of object storage.
+    case abandon(Cordwood_V1_AbandonBucketRequest)
+
+  }
+
+  public init() {}
+}
+
+/// The preview of a change.
+public nonisolated struct Cordwood_V1_PreviewBucketChangeResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The consequences.
+  public var plan: Cordwood_V1_BucketPlan {
+    get {_plan ?? Cordwood_V1_BucketPlan()}
+    set {_plan = newValue}
+  }
+  /// Returns true if `plan` has been explicitly set.
+  public var hasPlan: Bool {self._plan != nil}
+  /// Clears the value of `plan`. Subsequent reads from it will return its default value.
+  public mutating func clearPlan() {self._plan = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _plan: Cordwood_V1_BucketPlan? = nil
+}
+
 /// A request to adopt the bucket.
 public nonisolated struct Cordwood_V1_AdoptBucketRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  /// Whether to go on although records are lost. Otherwise that is an error.
+  public var acceptLoss: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -481,34 +638,135 @@ public nonisolated struct Cordwood_V1_AdoptBucketResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// The consequences.
+  public var plan: Cordwood_V1_BucketPlan {
+    get {_plan ?? Cordwood_V1_BucketPlan()}
+    set {_plan = newValue}
+  }
+  /// Returns true if `plan` has been explicitly set.
+  public var hasPlan: Bool {self._plan != nil}
+  /// Clears the value of `plan`. Subsequent reads from it will return its default value.
+  public mutating func clearPlan() {self._plan = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
+
+  fileprivate var _plan: Cordwood_V1_BucketPlan? = nil
 }
 
-/// The heir to release.
+/// The cluster to release.
 public nonisolated struct Cordwood_V1_ReleaseHeirRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// The heir's id.
+  /// Its id, or its name if no other cluster has that.
   public var cluster: String = String()
+
+  /// Whether to delete its folder although that has records of its own, or the cluster is no heir.
+  public var acceptLoss: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
 }
 
-/// The response after the heir was released.
+/// The response after the release was recorded.
 public nonisolated struct Cordwood_V1_ReleaseHeirResponse: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// The consequences.
+  public var plan: Cordwood_V1_BucketPlan {
+    get {_plan ?? Cordwood_V1_BucketPlan()}
+    set {_plan = newValue}
+  }
+  /// Returns true if `plan` has been explicitly set.
+  public var hasPlan: Bool {self._plan != nil}
+  /// Clears the value of `plan`. Subsequent reads from it will return its default value.
+  public mutating func clearPlan() {self._plan = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
+
+  fileprivate var _plan: Cordwood_V1_BucketPlan? = nil
+}
+
+/// A request to replace the bucket.
+public nonisolated struct Cordwood_V1_ReplaceBucketRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Whether to go on although records are lost. Otherwise that is an error.
+  public var acceptLoss: Bool = false
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The response after the bucket was replaced.
+public nonisolated struct Cordwood_V1_ReplaceBucketResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The consequences.
+  public var plan: Cordwood_V1_BucketPlan {
+    get {_plan ?? Cordwood_V1_BucketPlan()}
+    set {_plan = newValue}
+  }
+  /// Returns true if `plan` has been explicitly set.
+  public var hasPlan: Bool {self._plan != nil}
+  /// Clears the value of `plan`. Subsequent reads from it will return its default value.
+  public mutating func clearPlan() {self._plan = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _plan: Cordwood_V1_BucketPlan? = nil
+}
+
+/// A request to give the bucket up.
+public nonisolated struct Cordwood_V1_AbandonBucketRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// Whether to go on although records are lost. Otherwise that is an error.
+  public var acceptLoss: Bool = false
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The response after the bucket was given up.
+public nonisolated struct Cordwood_V1_AbandonBucketResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The consequences.
+  public var plan: Cordwood_V1_BucketPlan {
+    get {_plan ?? Cordwood_V1_BucketPlan()}
+    set {_plan = newValue}
+  }
+  /// Returns true if `plan` has been explicitly set.
+  public var hasPlan: Bool {self._plan != nil}
+  /// Clears the value of `plan`. Subsequent reads from it will return its default value.
+  public mutating func clearPlan() {self._plan = nil}
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+
+  fileprivate var _plan: Cordwood_V1_BucketPlan? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -567,7 +825,7 @@ nonisolated extension Cordwood_V1_RestorePoint: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RemoteStatus"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{3}newest_point\0\u{3}point_count\0\u{1}disputed\0\u{1}ancestors\0\u{3}owns_ancestors\0\u{1}restore\0\u{1}servers\0\u{3}topics_not_uploaded\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{3}newest_point\0\u{3}point_count\0\u{1}disputed\0\u{1}ancestors\0\u{3}owns_ancestors\0\u{1}restore\0\u{1}servers\0\u{3}topics_not_uploaded\0\u{3}taken_by\0\u{3}held_points\0\u{1}released\0")
 
   fileprivate class _StorageClass {
     var _cluster: String = String()
@@ -579,6 +837,9 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
     var _restore: Cordwood_V1_RestoreProgress? = nil
     var _servers: [Cordwood_V1_RemoteServer] = []
     var _topicsNotUploaded: [String] = []
+    var _takenBy: String = String()
+    var _heldPoints: UInt64 = 0
+    var _released: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -598,6 +859,9 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
       _restore = source._restore
       _servers = source._servers
       _topicsNotUploaded = source._topicsNotUploaded
+      _takenBy = source._takenBy
+      _heldPoints = source._heldPoints
+      _released = source._released
     }
   }
 
@@ -625,6 +889,9 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
         case 7: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
         case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._servers) }()
         case 9: try { try decoder.decodeRepeatedStringField(value: &_storage._topicsNotUploaded) }()
+        case 10: try { try decoder.decodeSingularStringField(value: &_storage._takenBy) }()
+        case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._heldPoints) }()
+        case 12: try { try decoder.decodeRepeatedStringField(value: &_storage._released) }()
         default: break
         }
       }
@@ -664,6 +931,15 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
       if !_storage._topicsNotUploaded.isEmpty {
         try visitor.visitRepeatedStringField(value: _storage._topicsNotUploaded, fieldNumber: 9)
       }
+      if !_storage._takenBy.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._takenBy, fieldNumber: 10)
+      }
+      if _storage._heldPoints != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._heldPoints, fieldNumber: 11)
+      }
+      if !_storage._released.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._released, fieldNumber: 12)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -682,6 +958,9 @@ nonisolated extension Cordwood_V1_RemoteStatus: SwiftProtobuf.Message, SwiftProt
         if _storage._restore != rhs_storage._restore {return false}
         if _storage._servers != rhs_storage._servers {return false}
         if _storage._topicsNotUploaded != rhs_storage._topicsNotUploaded {return false}
+        if _storage._takenBy != rhs_storage._takenBy {return false}
+        if _storage._heldPoints != rhs_storage._heldPoints {return false}
+        if _storage._released != rhs_storage._released {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -848,7 +1127,7 @@ nonisolated extension Cordwood_V1_ListRestorePointsResponse: SwiftProtobuf.Messa
 
 nonisolated extension Cordwood_V1_StoredCluster: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".StoredCluster"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}current\0\u{3}point_count\0\u{1}points\0\u{1}heirs\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}current\0\u{3}point_count\0\u{1}points\0\u{1}heirs\0\u{1}name\0\u{3}claimed_by\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -861,6 +1140,8 @@ nonisolated extension Cordwood_V1_StoredCluster: SwiftProtobuf.Message, SwiftPro
       case 3: try { try decoder.decodeSingularInt32Field(value: &self.pointCount) }()
       case 4: try { try decoder.decodeRepeatedMessageField(value: &self.points) }()
       case 5: try { try decoder.decodeRepeatedStringField(value: &self.heirs) }()
+      case 6: try { try decoder.decodeSingularStringField(value: &self.name) }()
+      case 7: try { try decoder.decodeSingularStringField(value: &self.claimedBy) }()
       default: break
       }
     }
@@ -882,6 +1163,12 @@ nonisolated extension Cordwood_V1_StoredCluster: SwiftProtobuf.Message, SwiftPro
     if !self.heirs.isEmpty {
       try visitor.visitRepeatedStringField(value: self.heirs, fieldNumber: 5)
     }
+    if !self.name.isEmpty {
+      try visitor.visitSingularStringField(value: self.name, fieldNumber: 6)
+    }
+    if !self.claimedBy.isEmpty {
+      try visitor.visitSingularStringField(value: self.claimedBy, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -891,6 +1178,8 @@ nonisolated extension Cordwood_V1_StoredCluster: SwiftProtobuf.Message, SwiftPro
     if lhs.pointCount != rhs.pointCount {return false}
     if lhs.points != rhs.points {return false}
     if lhs.heirs != rhs.heirs {return false}
+    if lhs.name != rhs.name {return false}
+    if lhs.claimedBy != rhs.claimedBy {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1297,20 +1586,251 @@ nonisolated extension Cordwood_V1_RestoredTopic: SwiftProtobuf.Message, SwiftPro
   }
 }
 
-nonisolated extension Cordwood_V1_AdoptBucketRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  public static let protoMessageName: String = _protobuf_package + ".AdoptBucketRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+nonisolated extension Cordwood_V1_BucketPlan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".BucketPlan"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}effects\0\u{1}losses\0\u{3}watch_ms\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.effects) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.losses) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.watchMs) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.effects.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.effects, fieldNumber: 1)
+    }
+    if !self.losses.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.losses, fieldNumber: 2)
+    }
+    if self.watchMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.watchMs, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_BucketPlan, rhs: Cordwood_V1_BucketPlan) -> Bool {
+    if lhs.effects != rhs.effects {return false}
+    if lhs.losses != rhs.losses {return false}
+    if lhs.watchMs != rhs.watchMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_LostOffsets: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".LostOffsets"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partition\0\u{3}start_offset\0\u{3}end_offset\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeSingularInt32Field(value: &self.partition) }()
+      case 3: try { try decoder.decodeSingularInt64Field(value: &self.startOffset) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.endOffset) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if self.partition != 0 {
+      try visitor.visitSingularInt32Field(value: self.partition, fieldNumber: 2)
+    }
+    if self.startOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.startOffset, fieldNumber: 3)
+    }
+    if self.endOffset != 0 {
+      try visitor.visitSingularInt64Field(value: self.endOffset, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_LostOffsets, rhs: Cordwood_V1_LostOffsets) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.partition != rhs.partition {return false}
+    if lhs.startOffset != rhs.startOffset {return false}
+    if lhs.endOffset != rhs.endOffset {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewBucketChangeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewBucketChangeRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}adopt\0\u{1}release\0\u{1}replace\0\u{1}abandon\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try {
+        var v: Cordwood_V1_AdoptBucketRequest?
+        var hadOneofValue = false
+        if let current = self.change {
+          hadOneofValue = true
+          if case .adopt(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.change = .adopt(v)
+        }
+      }()
+      case 2: try {
+        var v: Cordwood_V1_ReleaseHeirRequest?
+        var hadOneofValue = false
+        if let current = self.change {
+          hadOneofValue = true
+          if case .release(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.change = .release(v)
+        }
+      }()
+      case 3: try {
+        var v: Cordwood_V1_ReplaceBucketRequest?
+        var hadOneofValue = false
+        if let current = self.change {
+          hadOneofValue = true
+          if case .replace(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.change = .replace(v)
+        }
+      }()
+      case 4: try {
+        var v: Cordwood_V1_AbandonBucketRequest?
+        var hadOneofValue = false
+        if let current = self.change {
+          hadOneofValue = true
+          if case .abandon(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.change = .abandon(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    switch self.change {
+    case .adopt?: try {
+      guard case .adopt(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    }()
+    case .release?: try {
+      guard case .release(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    }()
+    case .replace?: try {
+      guard case .replace(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .abandon?: try {
+      guard case .abandon(let v)? = self.change else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewBucketChangeRequest, rhs: Cordwood_V1_PreviewBucketChangeRequest) -> Bool {
+    if lhs.change != rhs.change {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewBucketChangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewBucketChangeResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}plan\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._plan) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._plan {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewBucketChangeResponse, rhs: Cordwood_V1_PreviewBucketChangeResponse) -> Bool {
+    if lhs._plan != rhs._plan {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AdoptBucketRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AdoptBucketRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}accept_loss\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.acceptLoss) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.acceptLoss != false {
+      try visitor.visitSingularBoolField(value: self.acceptLoss, fieldNumber: 1)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_AdoptBucketRequest, rhs: Cordwood_V1_AdoptBucketRequest) -> Bool {
+    if lhs.acceptLoss != rhs.acceptLoss {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1318,18 +1838,33 @@ nonisolated extension Cordwood_V1_AdoptBucketRequest: SwiftProtobuf.Message, Swi
 
 nonisolated extension Cordwood_V1_AdoptBucketResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".AdoptBucketResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}plan\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._plan) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._plan {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_AdoptBucketResponse, rhs: Cordwood_V1_AdoptBucketResponse) -> Bool {
+    if lhs._plan != rhs._plan {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1337,7 +1872,7 @@ nonisolated extension Cordwood_V1_AdoptBucketResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_ReleaseHeirRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ReleaseHeirRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{3}accept_loss\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1346,6 +1881,7 @@ nonisolated extension Cordwood_V1_ReleaseHeirRequest: SwiftProtobuf.Message, Swi
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularStringField(value: &self.cluster) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.acceptLoss) }()
       default: break
       }
     }
@@ -1355,11 +1891,15 @@ nonisolated extension Cordwood_V1_ReleaseHeirRequest: SwiftProtobuf.Message, Swi
     if !self.cluster.isEmpty {
       try visitor.visitSingularStringField(value: self.cluster, fieldNumber: 1)
     }
+    if self.acceptLoss != false {
+      try visitor.visitSingularBoolField(value: self.acceptLoss, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ReleaseHeirRequest, rhs: Cordwood_V1_ReleaseHeirRequest) -> Bool {
     if lhs.cluster != rhs.cluster {return false}
+    if lhs.acceptLoss != rhs.acceptLoss {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1367,18 +1907,161 @@ nonisolated extension Cordwood_V1_ReleaseHeirRequest: SwiftProtobuf.Message, Swi
 
 nonisolated extension Cordwood_V1_ReleaseHeirResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ReleaseHeirResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}plan\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._plan) }()
+      default: break
+      }
+    }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._plan {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: Cordwood_V1_ReleaseHeirResponse, rhs: Cordwood_V1_ReleaseHeirResponse) -> Bool {
+    if lhs._plan != rhs._plan {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReplaceBucketRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReplaceBucketRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}accept_loss\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.acceptLoss) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.acceptLoss != false {
+      try visitor.visitSingularBoolField(value: self.acceptLoss, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReplaceBucketRequest, rhs: Cordwood_V1_ReplaceBucketRequest) -> Bool {
+    if lhs.acceptLoss != rhs.acceptLoss {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ReplaceBucketResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ReplaceBucketResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}plan\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._plan) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._plan {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ReplaceBucketResponse, rhs: Cordwood_V1_ReplaceBucketResponse) -> Bool {
+    if lhs._plan != rhs._plan {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AbandonBucketRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AbandonBucketRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}accept_loss\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBoolField(value: &self.acceptLoss) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.acceptLoss != false {
+      try visitor.visitSingularBoolField(value: self.acceptLoss, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_AbandonBucketRequest, rhs: Cordwood_V1_AbandonBucketRequest) -> Bool {
+    if lhs.acceptLoss != rhs.acceptLoss {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_AbandonBucketResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".AbandonBucketResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}plan\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._plan) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._plan {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_AbandonBucketResponse, rhs: Cordwood_V1_AbandonBucketResponse) -> Bool {
+    if lhs._plan != rhs._plan {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

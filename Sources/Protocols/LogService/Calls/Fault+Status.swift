@@ -29,14 +29,14 @@ extension ErrorCode {
             .partitionReadOnly, .memberFenced, .instanceInUse,
             .dataDirectoryLocked, .dataDirectoryUnusable,
             .unsupportedFormat, .gossipNotRunning, .gossipNotEncrypted,
-            .keysDiffer:
+            .keysDiffer, .notConfirmed:
             .failedPrecondition
         case .shuttingDown, .notLeader, .unreachable, .joinFailed: .unavailable
         case .deadlineExceeded: .deadlineExceeded
         case .cancelled: .cancelled
         case .storageFailed, .addressInUse, .plaintextRefused, .internalError, .unknownKey,
             .invalidValue, .configurationUnreadable, .certificateUnusable, .closed,
-            .unexpectedAnswer, .inputUnreadable, .outputFailed, .invalidUsage, .notConfirmed:
+            .unexpectedAnswer, .inputUnreadable, .outputFailed, .invalidUsage:
             .internalError
         }
     }

@@ -218,7 +218,7 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
                     .invalidArgument, "the limit must be 1 to \(Self.pointsMax), not \(limit)")
             }
             let listings = try await broker.restorePoints(
-                of: text.isEmpty ? nil : try StoreID(cluster: text),
+                of: text.isEmpty ? nil : text,
                 limit: limit == 0 ? Self.pointCount : limit)
             return .with { $0.clusters = listings.map { .init($0, at: broker) } }
         }
@@ -236,7 +236,8 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
             ).dryRun(!message.confirmed)
             let admin = try admin(for: change, request.metadata, context)
             var restore = RestoreRequest(
-                try StoreID(cluster: message.cluster), point: point, isConfirmed: message.confirmed)
+                try await admin.otherCluster(message.cluster), point: point,
+                isConfirmed: message.confirmed)
             (restore.skipsMissing, restore.checkStart) = (
                 message.skipMissing, Int(message.checkStart)
             )
@@ -269,13 +270,33 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         }
     }
 
+    func previewBucketChange(
+        request: ServerRequest<Cordwood_V1_PreviewBucketChangeRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PreviewBucketChangeResponse> {
+        try await answer {
+            let change = AuditChange("change bucket").dryRun(true)
+            let admin = try admin(for: change, request.metadata, context)
+            let plan: BucketPlan
+            switch request.message.change {
+            case .adopt: plan = try await admin.adoptBucket(.preview)
+            case .release(let release): plan = try await admin.release(release.cluster, .preview)
+            case .replace: plan = try await admin.replaceBucket(.preview)
+            case .abandon: plan = try await admin.abandonBucket(.preview)
+            case nil: throw Fault(.invalidArgument, "the request names no change")
+            }
+            return .with { $0.plan = .init(plan) }
+        }
+    }
+
     func adoptBucket(
         request: ServerRequest<Cordwood_V1_AdoptBucketRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_AdoptBucketResponse> {
         try await answer {
-            try await admin(for: AuditChange("adopt bucket"), request.metadata, context)
-                .adoptBucket()
-            return Cordwood_V1_AdoptBucketResponse()
+            let accepts = request.message.acceptLoss
+            let change = AuditChange("adopt bucket" + (accepts ? ", accepting losses" : ""))
+            let plan = try await admin(for: change, request.metadata, context)
+                .adoptBucket(accepts ? .acceptingLoss : .confirmed)
+            return .with { $0.plan = .init(plan) }
         }
     }
 
@@ -283,10 +304,36 @@ struct ClusterServiceProvider: Cordwood_V1_ClusterService.ServiceProtocol {
         request: ServerRequest<Cordwood_V1_ReleaseHeirRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ReleaseHeirResponse> {
         try await answer {
-            let change = AuditChange("release heir \(request.message.cluster)")
-            let admin = try admin(for: change, request.metadata, context)
-            try await admin.release(heir: StoreID(cluster: request.message.cluster))
-            return Cordwood_V1_ReleaseHeirResponse()
+            let accepts = request.message.acceptLoss
+            let change = AuditChange(
+                "release heir \(request.message.cluster)" + (accepts ? ", accepting losses" : ""))
+            let plan = try await admin(for: change, request.metadata, context)
+                .release(request.message.cluster, accepts ? .acceptingLoss : .confirmed)
+            return .with { $0.plan = .init(plan) }
+        }
+    }
+
+    func replaceBucket(
+        request: ServerRequest<Cordwood_V1_ReplaceBucketRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ReplaceBucketResponse> {
+        try await answer {
+            let accepts = request.message.acceptLoss
+            let change = AuditChange("replace bucket" + (accepts ? ", accepting losses" : ""))
+            let plan = try await admin(for: change, request.metadata, context)
+                .replaceBucket(accepts ? .acceptingLoss : .confirmed)
+            return .with { $0.plan = .init(plan) }
+        }
+    }
+
+    func abandonBucket(
+        request: ServerRequest<Cordwood_V1_AbandonBucketRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_AbandonBucketResponse> {
+        try await answer {
+            let accepts = request.message.acceptLoss
+            let change = AuditChange("abandon bucket" + (accepts ? ", accepting losses" : ""))
+            let plan = try await admin(for: change, request.metadata, context)
+                .abandonBucket(accepts ? .acceptingLoss : .confirmed)
+            return .with { $0.plan = .init(plan) }
         }
     }
 }

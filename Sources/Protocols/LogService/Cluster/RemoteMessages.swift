@@ -2,23 +2,9 @@
 
 internal import BrokerRuntime
 internal import ClusterCore
-internal import Faults
 internal import LogAPI
 internal import Records
 internal import SwiftProtobuf
-
-extension StoreID {
-    /// Parses the id of a cluster in a request.
-    init(cluster text: String) throws(Fault) {
-        guard let id = StoreID(text: text) else {
-            throw Fault(
-                .invalidArgument,
-                "a cluster's id has 32 hexadecimal digits, unlike \(TopicName.quoted(text))",
-                hint: "cordwood remote points lists the clusters in the bucket.")
-        }
-        self = id
-    }
-}
 
 extension Cordwood_V1_RestorePoint {
     init(_ point: RemoteState.Point, at now: Int64) {
@@ -47,6 +33,9 @@ extension Cordwood_V1_RemoteStatus {
         pointCount = Int32(clamping: state.points.count)
         (disputed, ownsAncestors) = (state.isDisputed, state.ownsAncestors)
         ancestors = state.ancestors.map(\.text)
+        takenBy = state.ownership.takenBy?.text ?? ""
+        heldPoints = state.isHolding ? state.ownership.holdEnd - state.lastNumber : 0
+        released = state.ownership.releases.map(\.cluster.text)
         topicsNotUploaded = broker.topicsNotUploaded
         guard let restoration = state.restoration else { return }
         (restore.cluster, restore.point) = (restoration.source.text, restoration.point.number)
@@ -60,7 +49,8 @@ extension Cordwood_V1_StoredCluster {
     init(_ listing: PointListing, at broker: Broker) {
         self.init()
         cluster = listing.cluster.text
-        current = cluster == broker.bucketFolder
+        current = listing.isOwn
+        (name, claimedBy) = (listing.name ?? "", listing.claimant?.text ?? "")
         pointCount = Int32(clamping: listing.count)
         points = listing.points.map { .init($0, at: broker.wallTime) }
         heirs = listing.heirs.map(\.text)
@@ -102,6 +92,19 @@ extension Cordwood_V1_VerifyObjectsResponse {
                 ($0.partition, $0.reason) = (name, loss.reason)
                 $0.unreadableStartOffset = loss.unreadable?.lowerBound ?? 0
                 $0.unreadableEndOffset = loss.unreadable?.upperBound ?? 0
+            }
+        }
+    }
+}
+
+extension Cordwood_V1_BucketPlan {
+    init(_ plan: BucketPlan) {
+        self.init()
+        (effects, watchMs) = (plan.effects, plan.watchTime)
+        losses = plan.losses.map { loss in
+            .with {
+                ($0.topic, $0.partition) = (loss.topic, Int32(clamping: loss.partition))
+                ($0.startOffset, $0.endOffset) = (loss.offsets.lowerBound, loss.offsets.upperBound)
             }
         }
     }

@@ -13,6 +13,12 @@ package struct RemoteSettings: Sendable, Equatable {
     package var pointsKept = 288
     /// The number of restore points from one sweep to the next.
     package var sweepPoints = 12
+
+    /// The settings that decide which objects the server sees, in one line.
+    var location: String {
+        let parts = [bucket.endpoint, bucket.bucket, bucket.prefix]
+        return parts.flatMap { $0.split(separator: "/") }.joined(separator: "/")
+    }
 }
 
 extension Settings {

@@ -328,6 +328,8 @@ extension Settings {
         broker.points.interval = remoteValues.pointInterval.milliseconds
         broker.points.count = remoteValues.pointsKept
         broker.points.sweepCount = UInt64(remoteValues.sweepPoints)
+        broker.points.clusterName = clusterName
+        broker.points.location = remoteValues.location
         broker.sharedSettings = SharedSettings(shared)
         return broker
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterCore
+internal import ClusterCore
 package import ControlCore
 package import Faults
 internal import HostCore
@@ -11,21 +11,6 @@ internal import Records
 extension ClusterAdmin {
     /// The server's wall clock, in milliseconds since 1970.
     package var wallTime: Int64 { queries.replicas.disk.clock.now.rawValue }
-
-    /// Declares this cluster the only one that uses its folder and those of its ancestors.
-    package func adoptBucket() async throws(Fault) {
-        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
-            try node.remote.adopt(then: completion)
-        }
-        await control.awaitEffect()
-    }
-
-    /// Declares that a cluster no longer needs the objects of this one.
-    package func release(heir: StoreID) async throws(Fault) {
-        try await control.request { (node, completion: @escaping Completion<Void>) throws(Fault) in
-            try node.remote.release(heir, then: completion)
-        }
-    }
 
     /// Says what a point brings back, and begins to restore it if that is confirmed.
     package func restore(_ request: RestoreRequest) async throws(Fault) -> RestorePlan {
@@ -68,12 +53,12 @@ extension Broker {
             .filter { !TopicName.isInternal($0) }
     }
 
-    /// Lists the newest points of one cluster in the bucket, or of all.
+    /// Lists the newest points of the clusters in the bucket: with an id, with a name, or all.
     package func restorePoints(
-        of cluster: StoreID?, limit: Int
+        of cluster: String?, limit: Int
     ) async throws(Fault) -> [PointListing] {
         try await clusterAdmin.control.request {
-            $0.remote.points(of: cluster, limit: limit, then: $1)
+            $0.points.list(cluster, limit: limit, then: $1)
         }
     }
 }

@@ -41,7 +41,7 @@ final class RemoteProbe {
         wait("after the last point") { [self] () throws(Convergence.Difference) in
             for heir in drills.compactMap(\.world.clusterID) {
                 world.request("release", &random) { node, done throws(Fault) in
-                    try node.remote.release(heir, then: done)
+                    try node.folders.release(heir, .confirmed, then: finishing(done))
                 }
             }
             try world.archives?.checkIsSwept()

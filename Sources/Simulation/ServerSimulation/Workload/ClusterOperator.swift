@@ -234,7 +234,7 @@ final class ClusterOperator {
             isDue("adopt", every: 2000)
         {
             world.request("adopt", &random) { node, done throws(Fault) in
-                try node.remote.adopt(then: done)
+                try node.folders.adopt(.acceptingLoss, then: finishing(done))
             }
         }
         // A damaged store comes back as its successor, without an operator.

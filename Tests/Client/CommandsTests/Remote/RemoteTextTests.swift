@@ -46,16 +46,6 @@ struct RemoteTextTests {
         #expect(!RemoteText.text(of: status).unicodeScalars.contains("\u{1b}"))
     }
 
-    @Test("an adoption has effects only after a dispute or a restore")
-    func adoption() {
-        var status = Cordwood_V1_RemoteStatus()
-        #expect(RemoteAdoptCommand.effects(on: status).isEmpty)
-        (status.disputed, status.ancestors) = (true, ["a"])
-        #expect(RemoteAdoptCommand.effects(on: status).count == 2)
-        (status.disputed, status.ownsAncestors) = (false, true)
-        #expect(RemoteAdoptCommand.effects(on: status).isEmpty)
-    }
-
     @Test("the preview of a restore says what returns, and pins the point")
     func preview() {
         var (kept, empty) = (Cordwood_V1_RestoredTopic(), Cordwood_V1_RestoredTopic())

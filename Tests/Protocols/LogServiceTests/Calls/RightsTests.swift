@@ -65,7 +65,7 @@ struct RightsTests {
     private static func row(of method: String) -> Row? {
         recordRow(of: method) ?? topicOrGroupRow(of: method) ?? clusterRow(of: method)
             ?? mirrorRow(of: method) ?? memberRow(of: method) ?? transactionRow(of: method)
-            ?? schemaRow(of: method)
+            ?? schemaRow(of: method) ?? bucketRow(of: method)
             ?? commonRow(of: method)
     }
 
@@ -177,18 +177,6 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_RecoverClusterRequest())
         case "cordwood.v1.ClusterService/BalanceReplicas":
             .cluster(.alter, Cordwood_V1_BalanceReplicasRequest())
-        case "cordwood.v1.ClusterService/ListRestorePoints":
-            .cluster(.describe, Cordwood_V1_ListRestorePointsRequest())
-        case "cordwood.v1.ClusterService/AbortRestore":
-            .cluster(.alter, Cordwood_V1_AbortRestoreRequest())
-        case "cordwood.v1.ClusterService/VerifyObjects":
-            .cluster(.alter, Cordwood_V1_VerifyObjectsRequest())
-        case "cordwood.v1.ClusterService/RestoreCluster":
-            .cluster(.alter, Cordwood_V1_RestoreClusterRequest())
-        case "cordwood.v1.ClusterService/AdoptBucket":
-            .cluster(.alter, Cordwood_V1_AdoptBucketRequest())
-        case "cordwood.v1.ClusterService/ReleaseHeir":
-            .cluster(.alter, Cordwood_V1_ReleaseHeirRequest())
         case "cordwood.v1.AccessService/ListAccessRules":
             .cluster(.describe, Cordwood_V1_ListAccessRulesRequest())
         case "cordwood.v1.AccessService/CheckAccess":
@@ -227,6 +215,30 @@ struct RightsTests {
             .cluster(.alter, Cordwood_V1_ListTracesRequest())
         case "cordwood.v1.TelemetryService/SetLogLevel":
             .cluster(.alter, Cordwood_V1_SetLogLevelRequest())
+        default: nil
+        }
+    }
+
+    private static func bucketRow(of method: String) -> Row? {
+        switch method {
+        case "cordwood.v1.ClusterService/ListRestorePoints":
+            .cluster(.describe, Cordwood_V1_ListRestorePointsRequest())
+        case "cordwood.v1.ClusterService/AbortRestore":
+            .cluster(.alter, Cordwood_V1_AbortRestoreRequest())
+        case "cordwood.v1.ClusterService/VerifyObjects":
+            .cluster(.alter, Cordwood_V1_VerifyObjectsRequest())
+        case "cordwood.v1.ClusterService/RestoreCluster":
+            .cluster(.alter, Cordwood_V1_RestoreClusterRequest())
+        case "cordwood.v1.ClusterService/AdoptBucket":
+            .cluster(.alter, Cordwood_V1_AdoptBucketRequest())
+        case "cordwood.v1.ClusterService/ReleaseHeir":
+            .cluster(.alter, Cordwood_V1_ReleaseHeirRequest())
+        case "cordwood.v1.ClusterService/PreviewBucketChange":
+            .cluster(.alter, Cordwood_V1_PreviewBucketChangeRequest())
+        case "cordwood.v1.ClusterService/ReplaceBucket":
+            .cluster(.alter, Cordwood_V1_ReplaceBucketRequest())
+        case "cordwood.v1.ClusterService/AbandonBucket":
+            .cluster(.alter, Cordwood_V1_AbandonBucketRequest())
         default: nil
         }
     }

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package import Buckets
+package import ClusterCore
+
+// The label of a folder, the claims on it, and its removal.
+extension ClusterFolder {
+    /// The notice that another cluster has adopted or released the folder's cluster.
+    package struct Claim: Sendable, Equatable {
+        package var owner: StoreID
+        /// The number of the folder's newest point at that time; a later point refutes the claim.
+        package var lastNumber: UInt64
+
+        package init(owner: StoreID, lastNumber: UInt64) {
+            self.owner = owner
+            self.lastNumber = lastNumber
+        }
+    }
+
+    // MARK: Label
+
+    /// `nil` if it is missing or damaged; earlier releases write none.
+    package func label() throws(BucketError) -> ClusterLabel? {
+        do throws(BucketError) {
+            return ClusterLabel(try bucket.get(keys.label, range: 0..<1024))
+        } catch  where error.isLoss {
+            return nil
+        }
+    }
+
+    package func write(_ label: ClusterLabel) throws(BucketError) {
+        try bucket.put(keys.label, ObjectContent(label.encoded))
+    }
+
+    // MARK: Claims
+
+    /// Ascending by number.
+    package func claims() throws(BucketError) -> [Claim] {
+        try bucket.names(in: keys.claims, folders: false, keys.claim(at:))
+            .sorted { ($0.lastNumber, $0.owner) < ($1.lastNumber, $1.owner) }
+    }
+
+    /// Claims the folder of a cluster that has stopped, which then no longer objects as its own heir.
+    package func add(_ claim: Claim) throws(BucketError) {
+        try bucket.put(keys.key(of: claim), ObjectContent(Array("cordwood-claim-1\n".utf8)))
+        try remove(heir: keys.cluster)
+    }
+
+    package func removeClaims() throws(BucketError) {
+        for claim in try claims() { try bucket.delete(keys.key(of: claim)) }
+    }
+
+    /// Whether the folder's cluster has given no sign of life since the claim of an owner.
+    ///
+    /// A cluster that finds a claim becomes its own heir. One of an earlier release writes further points.
+    package func yields(to owner: StoreID) throws(BucketError) -> Bool {
+        let lastNumber = try claims().last { $0.owner == owner }?.lastNumber ?? 0
+        guard try points().allSatisfy({ $0.number <= lastNumber }) else { return false }
+        return try !heirs().contains(keys.cluster)
+    }
+
+    /// Marks the folder as needed by an heir, unless it is marked already or gone.
+    package func keep(for heir: StoreID) throws(BucketError) {
+        guard try !heirs().contains(heir), try exists() else { return }
+        try add(heir: heir)
+    }
+
+    // MARK: Content
+
+    /// Whether the bucket has anything in the folder.
+    package func exists() throws(BucketError) -> Bool { try !entries().isEmpty }
+
+    /// The newest point that can be read.
+    package func newestPoint() throws(BucketError) -> RestorePoint? {
+        for name in try points().reversed() {
+            if let point = try point(name) { return point }
+        }
+        return nil
+    }
+
+    /// `nil` if the point is missing or damaged.
+    package func point(_ name: PointName) throws(BucketError) -> RestorePoint? {
+        do throws(BucketError) {
+            return try RestorePoint(name, of: keys.cluster, in: bucket)
+        } catch  where error.isLoss {
+            return nil
+        }
+    }
+
+    /// The header of a point; `nil` if it is missing or damaged.
+    package func summary(of name: PointName) throws(BucketError) -> RemoteState.Point? {
+        do throws(BucketError) {
+            return try RestorePoint.header(name, of: keys.cluster, in: bucket)
+        } catch  where error.isLoss {
+            return nil
+        }
+    }
+
+    /// The logs that have a folder, ascending.
+    package func logs() throws(BucketError) -> [LogID] {
+        try bucket.names(in: keys.logs, folders: true) {
+            LogID(text: $0.dropFirst(keys.logs.count).dropLast())
+        }.sorted()
+    }
+
+    /// The keys and folders directly in the folder.
+    private func entries() throws(BucketError) -> [String] {
+        try bucket.names(in: keys.root, folders: true) { $0 }.sorted()
+    }
+
+    // MARK: Removal
+
+    /// Deletes the objects of a released cluster; those of other programs stay.
+    ///
+    /// A restore writes its marker before it reads a point, and a cluster that returns writes its own. So
+    /// the heirs are listed before each log. The claims go last, so that another attempt can continue.
+    ///
+    /// - Returns: `false` if the folder has an heir, and is not deleted.
+    package func remove() throws(BucketError) -> Bool {
+        guard try heirs().isEmpty else { return false }
+        try delete(points())
+        for log in try logs() {
+            guard try heirs().isEmpty else { return false }
+            try bucket.list(keys.folder(of: log), folders: false) { page throws(BucketError) in
+                for key in page.map(\.key) where keys.object(at: key, in: log) != nil {
+                    try bucket.delete(key)
+                }
+            }
+        }
+        guard try heirs().isEmpty else { return false }
+        for other in try Self.clusters(in: bucket) {
+            let folder = ClusterFolder(of: other, in: bucket)
+            if try folder.heirs().contains(keys.cluster) { try folder.remove(heir: keys.cluster) }
+        }
+        for key in try entries() where key == keys.label || keys.isIdentity(key) {
+            try bucket.delete(key)
+        }
+        try removeClaims()
+        return true
+    }
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The facts about a cluster that others read in its folder.
+package struct ClusterLabel: Sendable, Equatable {
+    /// `cluster.name`.
+    package var name: String
+    /// `remote.point.interval`, in milliseconds.
+    package var interval: Int64
+
+    /// The intervals that a server can be configured with, and shorter ones.
+    package static let intervals: ClosedRange<Int64> = 1...(7 * 86_400_000)
+    private static let head = "cordwood-label-1"
+
+    package init(name: String, interval: Int64) {
+        self.name = name
+        self.interval = interval
+    }
+
+    /// Parses the ``encoded`` lines; `nil` for any other bytes.
+    package init?(_ bytes: [UInt8]) {
+        let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+        guard lines.count == 3, lines[0] == Self.head, let interval = Int64(lines[2]),
+            Self.intervals ~= interval, lines[1].utf8.allSatisfy({ 0x21...0x7e ~= $0 })
+        else { return nil }
+        self.init(name: String(lines[1]), interval: interval)
+    }
+
+    package var encoded: [UInt8] { Array("\(Self.head)\n\(name)\n\(interval)\n".utf8) }
+}

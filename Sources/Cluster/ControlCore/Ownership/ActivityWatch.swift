@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+internal import Records
+internal import Replication
+
+/// Finds out whether other clusters still write points, by watching their folders.
+///
+/// The time is measured here, since the clock of another cluster may be wrong. A watch can take longer
+/// than a request, so the next request to this server continues it.
+final class ActivityWatch {
+    /// The newest point of a cluster, and since when this server knows it.
+    private struct Sighting {
+        var newest: PointName?
+        var since: Int64
+    }
+
+    /// The state of a watch.
+    struct Findings {
+        var activities: [ClusterActivity]
+        /// The milliseconds after which all of the clusters count as stopped.
+        var remainingTime: Int64
+    }
+
+    /// Milliseconds for which a request watches; less than its caller waits.
+    private static let patience: Int64 = 10_000
+    /// The most milliseconds between two looks.
+    private static let pause: Int64 = 1000
+    /// The most clusters whose points are remembered.
+    private static let sightingsMax = 10_000
+
+    private let context: ControlContext
+    private var sightings: [StoreID: Sighting] = [:]
+
+    init(_ context: ControlContext) { self.context = context }
+
+    /// Looks once for a preview; otherwise continues only once all of the clusters have stopped.
+    func watch(
+        _ clusters: [StoreID], for consent: Consent, then completion: @escaping Completion<Findings>
+    ) {
+        guard consent != .preview else { return look(at: clusters, then: completion) }
+        let deadline = context.now.milliseconds + Self.patience
+        look(
+            at: clusters,
+            then: step(of: completion) { [self] findings throws(Fault) in
+                try watch(after: findings, until: deadline, then: completion)
+            })
+    }
+
+    private func watch(
+        after earlier: Findings, until deadline: Int64,
+        then completion: @escaping Completion<Findings>
+    ) throws(Fault) {
+        guard earlier.remainingTime > 0 else { return completion(.success(earlier)) }
+        guard context.now.milliseconds < deadline else {
+            throw Fault(
+                .deadlineExceeded,
+                "other clusters have to be watched for new restore points for another "
+                    + "\(earlier.remainingTime / 1000 + 1) s; nothing was changed",
+                hint: "Repeat the request at the same server.")
+        }
+        let looked = step(of: completion) { [self] (later: Findings) throws(Fault) in
+            for (before, after) in zip(earlier.activities, later.activities)
+            where after.newest?.number ?? 0 > before.newest?.number ?? 0 {
+                throw Fault(
+                    .invalidArgument,
+                    "cluster \(after.text) is running: it has just written a restore point; nothing "
+                        + "was changed",
+                    hint: "It would lose records. This command is only for clusters that are gone.")
+            }
+            try watch(after: later, until: deadline, then: completion)
+        }
+        context.wait(atMost: min(Self.pause, earlier.remainingTime)) {
+            false
+        } then: { [self] _ in
+            look(at: earlier.activities.map(\.cluster), then: looked)
+        }
+    }
+
+    private func look(at clusters: [StoreID], then completion: @escaping Completion<Findings>) {
+        let (began, interval) = (context.now.milliseconds, context.settings.remote?.interval ?? 0)
+        context.inBucket { bucket throws(BucketError) in
+            try clusters.map { cluster throws(BucketError) in
+                try ClusterActivity(of: cluster, in: bucket, ownInterval: interval)
+            }
+        } then: { [self] (result: Result<[ClusterActivity], Fault>) in
+            completion(
+                result.map { activities in
+                    let times = activities.map { note($0, listedAfter: began) }
+                    return Findings(activities: activities, remainingTime: times.max() ?? 0)
+                })
+        }
+    }
+
+    /// Returns the milliseconds after which the cluster counts as stopped.
+    private func note(_ activity: ClusterActivity, listedAfter began: Int64) -> Int64 {
+        guard !activity.hasLongStopped(at: context.now.wall.rawValue) else { return 0 }
+        if let known = sightings[activity.cluster], known.newest == activity.newest {
+            return max(0, known.since + activity.quietTime - began)
+        }
+        if sightings.count >= Self.sightingsMax { sightings = [:] }
+        sightings[activity.cluster] = Sighting(
+            newest: activity.newest, since: context.now.milliseconds)
+        return activity.quietTime
+    }
+}
+
+extension ActivityWatch.Findings {
+    /// The points to make before anything is deleted: some, and enough for a cluster that returns to object.
+    func hold(atLeast count: Int, _ settings: PointSettings) -> UInt32 {
+        let time = activities.map(\.quietTime).max() ?? 0
+        return UInt32(
+            clamping: max(Int64(count), (time + settings.interval - 1) / settings.interval))
+    }
+}
+
+extension PointSettings {
+    /// The time of some points, for a sentence.
+    func span(of hold: UInt32) -> String {
+        let seconds = Int64(hold) * (interval / 100) / 10
+        let time =
+            seconds < 120
+            ? "\(seconds) s" : seconds < 7200 ? "\(seconds / 60) min" : "\(seconds / 3600) h"
+        return "\(hold) more restore points (\(time))"
+    }
+}

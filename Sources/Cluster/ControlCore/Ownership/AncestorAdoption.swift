@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+internal import Records
+
+/// The adoption of the folders of the clusters that this one was restored from.
+struct AncestorAdoption {
+    private let request: FolderRequest
+    private let remote: RemoteState
+
+    init(_ request: FolderRequest, _ remote: RemoteState) {
+        (self.request, self.remote) = (request, remote)
+    }
+
+    private var context: ControlContext { request.context }
+
+    /// Watches the ancestors, and their other heirs that are not released.
+    func run(then completion: @escaping Completion<BucketPlan>) {
+        let ancestors = remote.ancestors
+        let known = ancestors + [context.clusterID] + remote.ownership.releases.map(\.cluster)
+        let listed = step(of: completion) { (heirs: Set<StoreID>) in
+            request.activity.watch(
+                ancestors + heirs.subtracting(known).sorted(), for: request.consent,
+                then: step(of: completion) { compare(after: $0, then: completion) })
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                var heirs: Set<StoreID> = []
+                for ancestor in ancestors {
+                    heirs.formUnion(try ClusterFolder(of: ancestor, in: bucket).heirs())
+                }
+                return heirs
+            }, then: listed)
+    }
+
+    private func compare(
+        after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
+    ) {
+        let remote = remote
+        Holdings.gather(context) { holdings in
+            let ends = holdings.uploadedEnds
+            context.inBucket(
+                { bucket throws(BucketError) in try Self.losses(of: remote, ends, in: bucket) },
+                then: step(of: completion) { losses throws(Fault) in
+                    try decide(findings, losses, then: completion)
+                })
+        }
+    }
+
+    /// The records that each ancestor has got after the point from which the next cluster was restored.
+    ///
+    /// - Parameter ownEnds: Stand in for that point if it is unknown.
+    private static func losses(
+        of remote: RemoteState, _ ownEnds: [LogID: Offset], in bucket: any Bucket
+    ) throws(BucketError) -> [BucketPlan.Loss] {
+        var (origin, ends) = (remote.ownership.origin, ownEnds)
+        var losses: [BucketPlan.Loss] = []
+        for ancestor in remote.ancestors.reversed() {
+            let folder = ClusterFolder(of: ancestor, in: bucket)
+            if let name = origin?.point, let restored = try folder.point(name) {
+                ends = restored.ends
+            }
+            let newest = try folder.newestPoint()
+            losses += newest?.offsets(beyond: ends) ?? []
+            origin = newest?.state.remote.ownership.origin
+        }
+        return losses
+    }
+
+    private func decide(
+        _ findings: ActivityWatch.Findings, _ losses: [BucketPlan.Loss],
+        then completion: @escaping Completion<BucketPlan>
+    ) throws(Fault) {
+        let hold = findings.hold(atLeast: request.settings.count, request.settings)
+        let ancestors = Array(findings.activities.prefix(remote.ancestors.count))
+        let effects =
+            ancestors.map {
+                "Cluster \($0.text) must never run again. Its restore points, and the objects that "
+                    + "this cluster does not need, are deleted after \(request.settings.span(of: hold))."
+            }
+            + findings.activities.dropFirst(ancestors.count).map {
+                "Cluster \($0.text) uses these objects too; nothing is deleted until it is released."
+            }
+        let plan = BucketPlan(effects: effects, losses: losses, watchTime: findings.remainingTime)
+        let alternative =
+            "They came after the point that was restored. To keep them, restore the newest point "
+            + "into another new cluster."
+        guard try plan.isApproved(by: request.consent, alternative: alternative) else {
+            return completion(.success(plan))
+        }
+        request.claim(ancestors, committing: .takeAncestors(hold: hold)) {
+            completion($0.map { plan })
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import ClusterCore
+internal import Faults
+internal import Records
+
+/// How far an operator has agreed to a change of the bucket.
+package enum Consent: Sendable {
+    /// Nothing is changed.
+    case preview
+    /// The change is made unless records would be lost.
+    case confirmed
+    case acceptingLoss
+}
+
+/// The consequences of a change of the bucket, as an operator sees them before it.
+package struct BucketPlan: Sendable, Equatable {
+    /// Offsets of which no other copy is known.
+    package struct Loss: Sendable, Equatable {
+        package var topic: String
+        package var partition: Int
+        package var offsets: Range<Int64>
+    }
+
+    /// The most losses that an error names.
+    private static let lossesMax = 3
+
+    /// Sentences for people; none if there is nothing to change.
+    package var effects: [String] = []
+    package var losses: [Loss] = []
+    /// The milliseconds for which other clusters have yet to be watched.
+    package var watchTime: Int64 = 0
+
+    /// Whether the change is to be made now; throws if it needs a consent that is not given.
+    ///
+    /// - Parameter alternative: The way to keep the records.
+    func isApproved(by consent: Consent, alternative: String) throws(Fault) -> Bool {
+        guard consent == .confirmed, !losses.isEmpty else {
+            return consent != .preview && !effects.isEmpty
+        }
+        let named = losses.prefix(Self.lossesMax).map {
+            "offsets \($0.offsets.lowerBound) to \($0.offsets.upperBound - 1) of "
+                + "\($0.topic)-\($0.partition)"
+        }
+        let more = losses.count > named.count ? ["\(losses.count - named.count) more ranges"] : []
+        throw Fault(
+            .notConfirmed, "records would be lost: " + (named + more).joined(separator: ", "),
+            hint: "\(alternative) To give them up, add --accept-loss.")
+    }
+}
+
+extension RestorePoint {
+    /// The end of each partition that has an archive.
+    var ends: [LogID: Offset] {
+        Dictionary(partitions.map { ($0.log, $0.end) }) { _, later in later }
+    }
+
+    /// The offsets of users' topics that the point has from some ends on, by topic and partition.
+    func offsets(beyond ends: [LogID: Offset]) -> [BucketPlan.Loss] {
+        let names = Dictionary(state.topics.map { ($0.id, $0.name) }) { first, _ in first }
+        return partitions.compactMap { row -> BucketPlan.Loss? in
+            let first = max(row.start, ends[row.log] ?? .zero)
+            guard first < row.end, let name = names[row.log.topic] else { return nil }
+            return BucketPlan.Loss(
+                topic: name, partition: Int(row.log.partition),
+                offsets: first.rawValue..<row.end.rawValue)
+        }.sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
+    }
+}

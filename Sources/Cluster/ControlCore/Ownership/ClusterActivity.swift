@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+
+/// The signs of life in the folder of a cluster.
+struct ClusterActivity: Sendable, Equatable {
+    /// The least milliseconds without a point after which a cluster counts as stopped.
+    private static let quietTimeMin: Int64 = 5000
+    /// The milliseconds by which two clocks can differ; stores refuse either beyond 15 minutes.
+    private static let skewMax: Int64 = 3_600_000
+
+    let cluster: StoreID
+    let name: String?
+    let newest: PointName?
+    /// The time of the newest point, by the clock of its writer.
+    let time: Int64?
+    /// The milliseconds without a point after which the cluster counts as stopped: three intervals.
+    let quietTime: Int64
+    /// Whether the bucket has the folder; a running cluster has at least its identity there.
+    let exists: Bool
+
+    /// Reads the folder; blocks.
+    ///
+    /// - Parameter ownInterval: Stands in for the interval of a cluster that has left no trace of it.
+    init(of cluster: StoreID, in bucket: any Bucket, ownInterval: Int64) throws(BucketError) {
+        let folder = ClusterFolder(of: cluster, in: bucket)
+        let (label, names) = (try folder.label(), try folder.points())
+        var times: [Int64] = []
+        for name in names.suffix(label == nil ? 4 : 1) {
+            if let point = try folder.summary(of: name) { times.append(max(0, point.time)) }
+        }
+        // The longest gap may be an outage, and the shortest a point out of turn.
+        let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
+            .filter(ClusterLabel.intervals.contains).sorted()
+        let interval = label?.interval ?? (gaps.isEmpty ? ownInterval : gaps[gaps.count / 2])
+        (self.cluster, name, newest, time) = (cluster, label?.name, names.last, times.last)
+        quietTime = max(Self.quietTimeMin, 3 * interval)
+        exists = names.isEmpty ? try folder.exists() : true
+    }
+
+    /// The id and the name, for a sentence.
+    var text: String { cluster.text + (name.map { " (\($0))" } ?? "") }
+
+    /// Whether the folder is gone, or its newest point is so old that no wrong clock can explain it.
+    func hasLongStopped(at wallTime: Int64) -> Bool {
+        time.map { $0 < wallTime - quietTime - Self.skewMax } ?? !exists
+    }
+}

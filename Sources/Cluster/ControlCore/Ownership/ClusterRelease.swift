@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+internal import Records
+
+/// The release of another cluster: of an heir, such as a drill, or of any folder that nobody needs.
+///
+/// An heir's folder is deleted with it unless it has records of its own. These, and the folder of a
+/// cluster that is no heir, go only if the operator accepts the loss.
+struct ClusterRelease {
+    /// The place of the released cluster among the others.
+    private struct Kinship: Sendable {
+        /// Whether it uses objects of this cluster, or of an ancestor.
+        var isHeir: Bool
+        /// The clusters that use its objects.
+        var heirs: [StoreID]
+    }
+
+    private let cluster: StoreID
+    private let request: FolderRequest
+    private let remote: RemoteState
+
+    init(of cluster: StoreID, _ request: FolderRequest, _ remote: RemoteState) throws(Fault) {
+        guard cluster != request.context.clusterID else {
+            throw Fault(
+                .invalidArgument, "\(cluster.text) is this cluster",
+                hint: "To end a drill, stop it, and send the command to the original cluster.")
+        }
+        guard !remote.ancestors.contains(cluster), remote.restoration?.source != cluster else {
+            throw Fault(
+                .invalidArgument, "this cluster needs the objects of cluster \(cluster.text)",
+                hint: "It was restored from that one; see `cordwood remote adopt --help`.")
+        }
+        (self.cluster, self.request, self.remote) = (cluster, request, remote)
+    }
+
+    private var context: ControlContext { request.context }
+
+    func run(then completion: @escaping Completion<BucketPlan>) {
+        let (cluster, used) = (cluster, remote.ancestors + [context.clusterID])
+        let listed = step(of: completion) { (kinship: Kinship) throws(Fault) in
+            try check(kinship)
+            request.activity.watch(
+                [cluster] + kinship.heirs, for: request.consent,
+                then: step(of: completion) { compare(kinship, after: $0, then: completion) })
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                var isHeir = false
+                for folder in used.map({ ClusterFolder(of: $0, in: bucket) }) where !isHeir {
+                    isHeir = try folder.heirs().contains(cluster)
+                }
+                let heirs = try ClusterFolder(of: cluster, in: bucket).heirs()
+                return Kinship(isHeir: isHeir, heirs: heirs.filter { $0 != cluster })
+            }, then: listed)
+    }
+
+    private func check(_ kinship: Kinship) throws(Fault) {
+        let pending = remote.ownership.release(of: cluster)
+        guard !kinship.isHeir, pending == nil else { return }
+        if let heir = kinship.heirs.first(where: { remote.ownership.release(of: $0) == nil }) {
+            throw Fault(
+                .invalidArgument,
+                "cluster \(cluster.text) does not use the objects of this one, and cluster "
+                    + "\(heir.text) needs its objects")
+        }
+        guard request.consent == .confirmed else { return }
+        throw Fault(
+            .invalidArgument, "cluster \(cluster.text) does not use the objects of this one",
+            hint: "`cordwood remote points` lists the heirs. To delete the folder of another "
+                + "cluster, and with it that cluster's backup, add --accept-loss.")
+    }
+
+    private func compare(
+        _ kinship: Kinship, after findings: ActivityWatch.Findings,
+        then completion: @escaping Completion<BucketPlan>
+    ) {
+        let cluster = cluster
+        let read = step(of: completion) { (own: [BucketPlan.Loss]?) throws(Fault) in
+            guard own != nil || kinship.isHeir else {
+                throw Fault(
+                    .invalidArgument,
+                    "cluster \(cluster.text) does not use the objects of this one, and has no folder "
+                        + "in the bucket", hint: "cordwood remote points lists the clusters.")
+            }
+            decide(kinship, findings, own ?? [], then: completion)
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                try Self.records(of: cluster, areInheritedKept: kinship.isHeir, in: bucket)
+            }, then: read)
+    }
+
+    /// The records that the deletion of a cluster's folder loses; `nil` if it has no folder.
+    ///
+    /// - Parameter areInheritedKept: Whether only those count that it has got since its restore.
+    private static func records(of cluster: StoreID, areInheritedKept: Bool, in bucket: any Bucket)
+        throws(BucketError) -> [BucketPlan.Loss]?
+    {
+        let folder = ClusterFolder(of: cluster, in: bucket)
+        guard let newest = try folder.newestPoint() else { return try folder.exists() ? [] : nil }
+        let remote = newest.state.remote
+        guard areInheritedKept, let source = remote.ancestors.last,
+            let name = remote.ownership.origin?.point
+        else { return newest.offsets(beyond: [:]) }
+        let restored = try ClusterFolder(of: source, in: bucket).point(name)
+        return newest.offsets(beyond: restored?.ends ?? [:])
+    }
+
+    private func decide(
+        _ kinship: Kinship, _ findings: ActivityWatch.Findings, _ own: [BucketPlan.Loss],
+        then completion: @escaping Completion<BucketPlan>
+    ) {
+        let (settings, released) = (request.settings, findings.activities[0])
+        let isLossless = kinship.isHeir && own.isEmpty
+        let deletesFolder = isLossless || request.consent == .acceptingLoss
+        // The original deletes nothing meanwhile, so a drill is not held for all kept points.
+        let briefCount = min(settings.count, Int(clamping: settings.sweepCount))
+        let brief = findings.hold(atLeast: briefCount, settings)
+        let long = findings.hold(atLeast: settings.count, settings)
+        var effects = ["Cluster \(released.text) must never run again."]
+        if kinship.isHeir {
+            effects.append(
+                "The objects that it has inherited are no longer kept for it after "
+                    + "\(settings.span(of: brief)).")
+        }
+        effects.append(
+            isLossless
+                ? "Its folder, which has no records of its own, is deleted then."
+                : "With --accept-loss, its folder is deleted after \(settings.span(of: long)); "
+                    + "otherwise it stays.")
+        let plan = BucketPlan(effects: effects, losses: own, watchTime: findings.remainingTime)
+        let pending = remote.ownership.release(of: cluster)
+        let isNew = pending.map { deletesFolder && !$0.deletesFolder } ?? true
+        guard request.consent != .preview, isNew else { return completion(.success(plan)) }
+        let hold = deletesFolder && !isLossless ? long : brief
+        request.claim(
+            [released], committing: .release(cluster, hold: hold, deletesFolder: deletesFolder)
+        ) { completion($0.map { plan }) }
+    }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+
+/// The adoption of the cluster's own folder, which a copy has used or another cluster has claimed.
+struct DisputeSettlement {
+    private let request: FolderRequest
+    private let remote: RemoteState
+
+    init(_ request: FolderRequest, _ remote: RemoteState) {
+        (self.request, self.remote) = (request, remote)
+    }
+
+    private var context: ControlContext { request.context }
+
+    func run(then completion: @escaping Completion<BucketPlan>) {
+        let (cluster, remote) = (context.clusterID, remote)
+        let listed = step(of: completion) { (hasCopy: Bool) in
+            request.activity.watch(
+                hasCopy ? [cluster] : [], for: request.consent,
+                then: step(of: completion) { compare(after: $0, then: completion) })
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                let points = try ClusterFolder(of: cluster, in: bucket).points()
+                return remote.isDisputed && points.contains(where: remote.isForeign)
+            }, then: listed)
+    }
+
+    /// Finds the records that only the newest point of the other cluster has.
+    private func compare(
+        after findings: ActivityWatch.Findings, then completion: @escaping Completion<BucketPlan>
+    ) {
+        let (cluster, hasCopy) = (context.clusterID, !findings.activities.isEmpty)
+        Holdings.gather(context) { holdings in
+            let ends = holdings.uploadedEnds
+            context.inBucket(
+                { bucket throws(BucketError) -> [BucketPlan.Loss] in
+                    guard hasCopy else { return [] }
+                    let point = try ClusterFolder(of: cluster, in: bucket).newestPoint()
+                    return point?.offsets(beyond: ends) ?? []
+                },
+                then: step(of: completion) { losses throws(Fault) in
+                    try decide(findings, losses, then: completion)
+                })
+        }
+    }
+
+    private func decide(
+        _ findings: ActivityWatch.Findings, _ losses: [BucketPlan.Loss],
+        then completion: @escaping Completion<BucketPlan>
+    ) throws(Fault) {
+        let hold = findings.hold(atLeast: request.settings.count, request.settings)
+        let plan = BucketPlan(
+            effects: effects(hasCopy: !findings.activities.isEmpty, hold: hold), losses: losses,
+            watchTime: findings.remainingTime)
+        let alternative =
+            "To keep them, start a new cluster and run `cordwood cluster restore "
+            + "\(context.clusterID.text)` there."
+        guard try plan.isApproved(by: request.consent, alternative: alternative) else {
+            return completion(.success(plan))
+        }
+        let number = findings.activities.first?.newest?.number ?? 0
+        settle(.settle(lastNumber: number, hold: hold)) { completion($0.map { plan }) }
+    }
+
+    private func effects(hasCopy: Bool, hold: UInt32) -> [String] {
+        let span = request.settings.span(of: hold)
+        guard remote.isDisputed else {
+            return [
+                "Objects that only a copy of this cluster needs are deleted after \(span). The copy "
+                    + "must have stopped."
+            ]
+        }
+        let taken = remote.ownership.takenBy.map {
+            "This cluster takes its objects back from cluster \($0.text). Those that are deleted "
+                + "already are uploaded again from the disks, or reported as lost."
+        }
+        let copy =
+            "The bucket has restore points that this cluster has not written. Their records, topics, "
+            + "committed offsets, users and schemas are given up as far as this cluster lacks them."
+        let resumption = "Uploads resume. The restore points so far are deleted after \(span)."
+        return [taken, hasCopy ? copy : nil, resumption].compactMap(\.self)
+    }
+
+    /// The marker goes last: it protects the folder until the hold does.
+    private func settle(_ change: OwnershipChange, then completion: @escaping Completion<Void>) {
+        let (cluster, isDisputed) = (context.clusterID, remote.isDisputed)
+        let steps: [(@escaping Completion<Void>) -> Void] = [
+            { done in
+                context.inBucket(
+                    { bucket throws(BucketError) in
+                        guard isDisputed else { return }
+                        try ClusterFolder(of: cluster, in: bucket).removeClaims()
+                    }, then: done)
+            },
+            { request.log.commit(change, if: { $0.isDisputed == isDisputed }, then: $0) },
+            { done in
+                context.inBucket(
+                    { bucket throws(BucketError) in
+                        try ClusterFolder(of: cluster, in: bucket).remove(heir: cluster)
+                    }, then: done)
+            },
+        ]
+        forEach(steps[...], then: completion) { $0($1) }
+    }
+}

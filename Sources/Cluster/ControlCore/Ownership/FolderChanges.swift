@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+package import ClusterCore
+package import Faults
+
+/// An operator's requests about the folders in the bucket: adopting and releasing.
+///
+/// ```
+/// watch the other clusters ─▶ name the losses ─▶ claim the folders ─▶ commit ─▶ hold ─▶ delete
+/// ```
+///
+/// A cluster that comes back before the hold ends finds the claim, objects, and loses nothing.
+package final class FolderChanges {
+    private let context: ControlContext
+    private let watch: BucketWatch
+    private let log: OwnershipLog
+    private let activity: ActivityWatch
+
+    init(_ context: ControlContext, _ watch: BucketWatch, _ log: OwnershipLog) {
+        (self.context, self.watch, self.log) = (context, watch, log)
+        activity = ActivityWatch(context)
+    }
+
+    /// Takes the cluster's own folder back if another cluster has used it; otherwise takes over the
+    /// folders of its ancestors.
+    package func adopt(_ consent: Consent, then completion: @escaping Completion<BucketPlan>)
+        throws(Fault)
+    {
+        let (request, cluster) = (try request(consent, for: "an adoption"), context.clusterID)
+        let listed = step(of: completion) { [context] (heirs: [StoreID]) in
+            let remote = context.state.remote
+            // A copy that has written no point leaves its marker without a dispute here.
+            if remote.isDisputed || heirs.contains(cluster) {
+                DisputeSettlement(request, remote).run(then: completion)
+            } else if !remote.ancestors.isEmpty, !remote.ownsAncestors {
+                AncestorAdoption(request, remote).run(then: completion)
+            } else {
+                completion(.success(BucketPlan()))
+            }
+        }
+        log.proposals.catchUp(
+            then: step(of: completion) { [context] in
+                context.inBucket(
+                    { bucket throws(BucketError) in
+                        try ClusterFolder(of: cluster, in: bucket).heirs()
+                    }, then: listed)
+            })
+    }
+
+    /// Declares that another cluster is gone for good, and needs no objects.
+    package func release(
+        _ cluster: StoreID, _ consent: Consent, then completion: @escaping Completion<BucketPlan>
+    ) throws(Fault) {
+        let request = try request(consent, for: "a release")
+        log.proposals.catchUp(
+            then: step(of: completion) { [context] () throws(Fault) in
+                try ClusterRelease(of: cluster, request, context.state.remote).run(then: completion)
+            })
+    }
+
+    private func request(_ consent: Consent, for feature: String) throws(Fault) -> FolderRequest {
+        guard let settings = context.settings.remote else { throw .noBucket }
+        try watch.requireVerified()
+        try log.require(for: feature)
+        return FolderRequest(
+            consent: consent, context: context, log: log, activity: activity, settings: settings)
+    }
+}
+
+/// The things that the steps of an adoption or a release share.
+struct FolderRequest {
+    let consent: Consent
+    let context: ControlContext
+    let log: OwnershipLog
+    let activity: ActivityWatch
+    let settings: PointSettings
+
+    /// Claims the folders of clusters that have stopped, and then commits a change.
+    func claim(
+        _ stopped: [ClusterActivity], committing change: OwnershipChange,
+        then completion: @escaping Completion<Void>
+    ) {
+        let owner = context.clusterID
+        let claimed = step(of: completion) { (_: Void) in log.commit(change, then: completion) }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                for activity in stopped {
+                    try ClusterFolder(of: activity.cluster, in: bucket).add(
+                        .init(owner: owner, lastNumber: activity.newest?.number ?? 0))
+                }
+            }, then: claimed)
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+
+/// Compares the cluster's folder with its state, and begins a dispute if another cluster is at work there.
+///
+/// A point that the state does not know is from a copy of this cluster, or from before this one was
+/// rolled back. A claim is from a cluster that takes this one for lost.
+struct FolderInspector {
+    private struct Listing: Sendable {
+        var points: [PointName]
+        var claimant: StoreID?
+    }
+
+    let context: ControlContext
+    let log: OwnershipLog
+
+    private var remote: RemoteState { context.state.remote }
+
+    /// Continues with the stored points, or fails with ``Faults/Fault/disputed``.
+    func inspect(then completion: @escaping Completion<[PointName]>) {
+        let (cluster, wasDisputed) = (context.clusterID, remote.isDisputed)
+        let listed = step(of: completion) { (listing: Listing) in
+            // A state from before the listing may lack a point of the next controller.
+            log.proposals.catchUp(
+                then: step(of: completion) { () throws(Fault) in
+                    // An adoption has removed the claims that were listed.
+                    if wasDisputed, !remote.isDisputed { throw .bucketChanged }
+                    judge(listing, then: completion)
+                })
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                let folder = ClusterFolder(of: cluster, in: bucket)
+                return Listing(
+                    points: try folder.points(), claimant: try folder.claims().last?.owner)
+            }, then: listed)
+    }
+
+    private func judge(_ listing: Listing, then completion: @escaping Completion<[PointName]>) {
+        let isForeign = listing.points.contains(where: remote.isForeign)
+        guard remote.isDisputed || isForeign || listing.claimant != nil else {
+            return dropVanished(besides: listing.points) { completion($0.map { listing.points }) }
+        }
+        let number = remote.lastNumber
+        let recorded = step(of: completion) { (_: Void) throws(Fault) in throw .disputed }
+        protect(
+            then: step(of: completion) {
+                recordDispute(with: listing.claimant, at: number, then: recorded)
+            })
+    }
+
+    /// Becomes an heir of all folders with objects of this cluster, so that no other one deletes them.
+    private func protect(then completion: @escaping Completion<Void>) {
+        let cluster = context.clusterID
+        let folders = [cluster] + remote.ancestors + (remote.restoration.map { [$0.source] } ?? [])
+        context.inBucket(
+            { bucket throws(BucketError) in
+                for folder in folders {
+                    try ClusterFolder(of: folder, in: bucket).keep(for: cluster)
+                }
+            }, then: completion)
+    }
+
+    private func recordDispute(
+        with claimant: StoreID?, at number: UInt64, then completion: @escaping Completion<Void>
+    ) {
+        if let claimant, log.isOpen, remote.ownership.takenBy == nil {
+            context.log(
+                .error, "another cluster has claimed the objects of this one; uploads stop",
+                ["cluster": claimant.text])
+            return log.commit(.taken(by: claimant), then: completion)
+        }
+        guard !remote.isDisputed else { return completion(.success(())) }
+        context.log(.error, "another cluster uses this one's folder in the bucket; uploads stop")
+        log.proposals.submit(
+            { $0.remote.lastNumber == number || claimant != nil ? [ClusterEvent(.dispute)] : [] },
+            then: finishing(completion))
+    }
+
+    /// Stops counting on the oldest kept points, as far as they are gone.
+    ///
+    /// For sweeps this is the same as their expiry. A missing point between others stays, and is reported.
+    private func dropVanished(
+        besides stored: [PointName], then completion: @escaping Completion<Void>
+    ) {
+        let (cluster, stored) = (context.clusterID, Set(stored))
+        let unlisted = Array(remote.points.lazy.map(\.name).prefix { !stored.contains($0) })
+        guard !unlisted.isEmpty, log.isOpen else { return completion(.success(())) }
+        let confirmed = step(of: completion) { (number: UInt64?) in
+            guard let number else { return completion(.success(())) }
+            context.log(
+                .error, "restore points have vanished from the bucket", ["through": "\(number)"])
+            log.commit(.dropPoints(through: number), then: completion)
+        }
+        context.inBucket(
+            { bucket throws(BucketError) -> UInt64? in
+                // A point may be newer than the listing, and a listing may be wrong.
+                let folder = ClusterFolder(of: cluster, in: bucket)
+                var number: UInt64?
+                for name in unlisted {
+                    guard try folder.summary(of: name) == nil else { break }
+                    number = name.number
+                }
+                return number
+            }, then: confirmed)
+    }
+}

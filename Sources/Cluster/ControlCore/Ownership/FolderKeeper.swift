@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+internal import ClusterCore
+internal import Faults
+
+/// The controller's work on whole folders, for which no round waits.
+final class FolderKeeper {
+    /// The outcome of an attempt to carry out a release.
+    private enum Progress: Sendable {
+        case done, refuted, waiting
+    }
+
+    private let context: ControlContext
+    private let log: OwnershipLog
+    private var isRunning = false
+    /// The token of the bucket into which this server has written the label.
+    private var labeledToken: UInt64?
+
+    init(_ context: ControlContext, _ log: OwnershipLog) {
+        (self.context, self.log) = (context, log)
+    }
+
+    private var remote: RemoteState { context.state.remote }
+
+    /// Does what is due, unless the last run goes on; then `completion` is not called.
+    ///
+    /// - Parameter points: Those in the cluster's folder, which is not disputed.
+    func run(after points: [PointName], then completion: @escaping Completion<Void>) {
+        guard !isRunning else { return }
+        isRunning = true
+        let steps: [(@escaping Completion<Void>) -> Void] = [
+            writeLabel, { self.deleteEmpty(among: points, then: $0) }, checkAncestors,
+            carryOutReleases,
+        ]
+        let finish: Completion<Void> = { [self] result in
+            isRunning = false
+            completion(result)
+        }
+        forEach(steps[...], then: finish) { $0($1) }
+    }
+
+    private func writeLabel(then completion: @escaping Completion<Void>) {
+        let (cluster, token) = (context.clusterID, remote.token)
+        guard let settings = context.settings.remote, labeledToken != token else {
+            return completion(.success(()))
+        }
+        let label = ClusterLabel(name: settings.clusterName, interval: settings.interval)
+        context.inBucket { bucket throws(BucketError) in
+            try ClusterFolder(of: cluster, in: bucket).write(label)
+        } then: { [self] result in
+            completion(result.map { labeledToken = token })
+        }
+    }
+
+    /// Deletes the points from before this cluster's restore, which nobody must take for its backup.
+    private func deleteEmpty(among points: [PointName], then completion: @escaping Completion<Void>)
+    {
+        let (cluster, last) = (context.clusterID, remote.ownership.origin?.lastEmptyNumber ?? 0)
+        let empty = points.filter { $0.number <= last }
+        guard !empty.isEmpty else { return completion(.success(())) }
+        context.inBucket(
+            { bucket throws(BucketError) in try ClusterFolder(of: cluster, in: bucket).delete(empty)
+            }, then: completion)
+    }
+
+    /// Replaces this cluster's lost markers, and gives up an adoption that an ancestor has refuted.
+    private func checkAncestors(then completion: @escaping Completion<Void>) {
+        let (cluster, ancestors, isOwner) = (
+            context.clusterID, remote.ancestors, remote.ownsAncestors
+        )
+        guard !ancestors.isEmpty else { return completion(.success(())) }
+        let checked = step(of: completion) { [self] (living: StoreID?) in
+            guard let living, log.isOpen else { return completion(.success(())) }
+            context.log(
+                .warning, "an adopted cluster may still run; its objects are left alone",
+                ["cluster": living.text])
+            log.commit(.leaveAncestors, then: completion)
+        }
+        context.inBucket(
+            { bucket throws(BucketError) -> StoreID? in
+                var living: StoreID?
+                for ancestor in ancestors {
+                    let folder = ClusterFolder(of: ancestor, in: bucket)
+                    try folder.keep(for: cluster)
+                    if isOwner, try !folder.yields(to: cluster) { living = ancestor }
+                }
+                return living
+            }, then: checked)
+    }
+
+    private func carryOutReleases(then completion: @escaping Completion<Void>) {
+        let due = remote.ownership.releases.filter { $0.dueNumber <= remote.lastNumber }
+        forEach(due[...], then: completion, run: carryOut)
+    }
+
+    private func carryOut(_ release: Ownership.Release, then completion: @escaping Completion<Void>)
+    {
+        let (cluster, ancestors) = (context.clusterID, remote.ancestors)
+        let attempted = step(of: completion) { [self] (progress: Progress) in
+            let id = release.cluster.text
+            switch progress {
+            case .waiting: return completion(.success(()))
+            case .done: context.log(.notice, "a release has taken effect", ["cluster": id])
+            case .refuted:
+                context.log(
+                    .warning, "a released cluster still runs; its objects stay", ["cluster": id])
+            }
+            log.commit(
+                .endRelease(release.cluster),
+                if: { $0.ownership.release(of: release.cluster) == release }, then: completion)
+        }
+        context.inBucket(
+            { bucket throws(BucketError) -> Progress in
+                let folder = ClusterFolder(of: release.cluster, in: bucket)
+                guard try folder.yields(to: cluster) else { return .refuted }
+                for used in ancestors + [cluster] {
+                    try ClusterFolder(of: used, in: bucket).remove(heir: release.cluster)
+                }
+                guard release.deletesFolder else { return .done }
+                return try folder.remove() ? .done : .waiting
+            }, then: attempted)
+    }
+}

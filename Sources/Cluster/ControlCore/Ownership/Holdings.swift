@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import CommitLog
+internal import Faults
+internal import HostCore
+internal import Records
+
+/// The offsets that the replicas of all answering servers have.
+struct Holdings {
+    /// Milliseconds for which the servers are asked.
+    static let surveyTime: Int64 = 5000
+
+    private let logs: [LogID: [ArchiveHolding]]
+
+    init(_ holdings: [ArchiveHolding]) { logs = Dictionary(grouping: holdings, by: \.log) }
+
+    /// Asks all servers for the partitions of all topics.
+    static func gather(_ context: ControlContext, then resume: @escaping (Holdings) -> Void) {
+        let logs = context.state.topics.flatMap { topic in
+            (0..<UInt32(topic.partitionCount)).map { LogID(topic: topic.id, partition: $0) }
+        }
+        let servers = context.view.reachable + [context.own]
+        context.gather(ArchiveStatesCall(logs: logs), from: servers, atMost: surveyTime) {
+            resume(Holdings($0.values.flatMap(\.holdings)))
+        }
+    }
+
+    /// The offset up to which this cluster has uploaded each log.
+    ///
+    /// A cluster uploads nothing once it has seen a point of another, so both have the records before
+    /// these ends. Their later records can differ at the same offsets.
+    var uploadedEnds: [LogID: Offset] {
+        logs.compactMapValues { $0.compactMap(\.state?.tailEnd.offset).max() }
+    }
+
+    /// Whether a partition of a topic has an archive.
+    func hasArchive(_ topic: ClusterState.Topic) -> Bool {
+        (0..<topic.partitionCount).contains { number in
+            replicas(of: topic, number).contains { $0.state != nil }
+        }
+    }
+
+    /// The offsets of users' topics that no disk has; throws if the replicas of a partition are silent.
+    ///
+    /// - Parameter needsAll: Whether offsets count as evicted as soon as one replica lacks them.
+    func evicted(of state: ClusterState, needsAll: Bool) throws(Fault) -> [BucketPlan.Loss] {
+        var losses: [BucketPlan.Loss] = []
+        for topic in state.topics where !TopicName.isInternal(topic.name) {
+            for number in 0..<topic.partitionCount {
+                let replicas = replicas(of: topic, number)
+                let localStarts = replicas.map(\.localStart)
+                guard let end = needsAll ? localStarts.max() : localStarts.min()
+                else {
+                    throw Fault(
+                        .unreachable,
+                        "no replica of \(topic.name)-\(number) answers, so its losses are unknown",
+                        hint: "cordwood cluster status")
+                }
+                guard let start = replicas.compactMap(\.state?.start).max(), start < end else {
+                    continue
+                }
+                losses.append(
+                    .init(
+                        topic: topic.name, partition: number,
+                        offsets: start.rawValue..<end.rawValue))
+            }
+        }
+        return losses
+    }
+
+    private func replicas(of topic: ClusterState.Topic, _ number: Int) -> [ArchiveHolding] {
+        logs[LogID(topic: topic.id, partition: UInt32(number))] ?? []
+    }
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ClusterCore
+internal import Faults
+
+/// Commits changes of ownership, which need a feature level.
+struct OwnershipLog {
+    let proposals: Proposals
+    let gate: FeatureGate
+
+    /// Whether all servers can apply such changes.
+    var isOpen: Bool { gate.level >= ClusterState.lastCopyLevel }
+
+    /// Throws unless they can.
+    func require(for feature: String) throws(Fault) {
+        try gate.require(ClusterState.lastCopyLevel, for: feature, else: .invalidArgument)
+    }
+
+    /// Continues once a change is applied here.
+    ///
+    /// - Parameter condition: Holds for the states that the change was decided for.
+    func commit(
+        _ change: OwnershipChange, if condition: @escaping (RemoteState) -> Bool = { _ in true },
+        then completion: @escaping Completion<Void>
+    ) {
+        proposals.submit(
+            { state throws(Fault) in
+                try require(for: "a change of the bucket")
+                guard condition(state.remote) else { throw .bucketChanged }
+                try gate.mark(ClusterState.lastCopyLevel)
+                return [ClusterEvent(.ownership(change))]
+            }, then: finishing(completion))
+    }
+}
+
+extension Fault {
+    static let bucketChanged = Fault(
+        .overloaded, "another change of the bucket came first", hint: "Try again.")
+}

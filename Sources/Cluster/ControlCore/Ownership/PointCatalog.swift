@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+internal import Buckets
+package import ClusterCore
+internal import Faults
+
+/// The restore points and the heirs of one cluster in a bucket.
+package struct PointListing: Sendable, Equatable {
+    package var cluster: StoreID
+    /// Whether it is the listing cluster.
+    package var isOwn = false
+    /// `cluster.name`; `nil` if the cluster has not stored it.
+    package var name: String?
+    /// The number of stored points.
+    package var count: Int
+    /// The newest of them that can be read, the newest first.
+    package var points: [RemoteState.Point] = []
+    /// Without those that the listing cluster has released.
+    package var heirs: [StoreID]
+    /// The cluster that has adopted or released this one.
+    package var claimant: StoreID?
+}
+
+/// Lists the clusters in the bucket, and their restore points.
+package struct PointCatalog {
+    let context: ControlContext
+
+    /// Lists the cluster with an id, those with a name, or all for `nil`.
+    ///
+    /// - Parameter limit: The most points of each cluster to read.
+    package func list(
+        _ wanted: String?, limit: Int, then completion: @escaping Completion<[PointListing]>
+    ) {
+        let own = context.clusterID
+        let released = context.state.remote.ownership.releases.map(\.cluster)
+        let listed = step(of: completion) { (listings: [PointListing]) throws(Fault) in
+            if let wanted, listings.isEmpty { throw .noStoredCluster(named: wanted) }
+            var listings = listings
+            for place in listings.indices { listings[place].isOwn = listings[place].cluster == own }
+            completion(.success(listings))
+        }
+        context.inBucket(
+            { bucket throws(BucketError) in
+                try Self.clusters(wanted, in: bucket).map { cluster throws(BucketError) in
+                    try Self.listing(of: cluster, limit: limit, without: released, in: bucket)
+                }
+            }, then: listed)
+    }
+
+    private static func clusters(_ wanted: String?, in bucket: any Bucket) throws(BucketError)
+        -> [StoreID]
+    {
+        if let id = wanted.flatMap({ StoreID(text: $0) }) { return [id] }
+        let all = try ClusterFolder.clusters(in: bucket)
+        guard let wanted else { return all }
+        var named: [StoreID] = []
+        for cluster in all where try ClusterFolder(of: cluster, in: bucket).label()?.name == wanted
+        {
+            named.append(cluster)
+        }
+        return named
+    }
+
+    private static func listing(
+        of cluster: StoreID, limit: Int, without released: [StoreID], in bucket: any Bucket
+    ) throws(BucketError) -> PointListing {
+        let folder = ClusterFolder(of: cluster, in: bucket)
+        let names = try folder.points()
+        var listing = PointListing(
+            cluster: cluster, name: try folder.label()?.name, count: names.count,
+            heirs: try folder.heirs().filter { !released.contains($0) },
+            claimant: try folder.claims().last?.owner)
+        for name in names.suffix(max(0, limit)).reversed() {
+            // A point may have just expired, or be damaged.
+            if let point = try folder.summary(of: name) { listing.points.append(point) }
+        }
+        return listing
+    }
+}

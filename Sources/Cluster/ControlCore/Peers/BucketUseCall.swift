@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Bytes
+
+/// Asks a server whether it reaches the cluster's bucket.
+struct BucketUseCall: PeerCall, EmptyPayload {
+    /// One byte, which is 1 if it does.
+    struct Response: PeerPayload {
+        var isInUse: Bool
+    }
+
+    static let kind = PeerCallKind.bucketUse
+    static let timeout = Duration.seconds(5)
+}
+
+extension BucketUseCall.Response {
+    init(_ reader: inout ByteReader) throws(ByteReader.Malformed) { isInUse = try reader.flag() }
+
+    func append(to bytes: inout [UInt8]) { bytes.append(isInUse ? 1 : 0) }
+}

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+internal import ArchiveCore
+package import Buckets
+internal import Bytes
+package import ClusterCore
+package import Disk
+package import Faults
+
+/// The content of `bucket`: the identity that the server's cluster has in its bucket, and where the
+/// server has found it.
+///
+/// The file tells an emptied bucket from wrong settings, and `cordwood remote check` reads it. Earlier
+/// releases ignore it.
+package struct BucketMark: Sendable, Equatable {
+    /// An identity that the server has read.
+    package struct Sighting: Sendable, Equatable {
+        package var token: UInt64
+        /// The endpoint, the bucket and the prefix, in one line.
+        package var location: String
+
+        package init(token: UInt64, location: String) {
+            self.token = token
+            self.location = location
+        }
+    }
+
+    package var cluster: StoreID
+    /// `nil` once the cluster has given its bucket up.
+    package var token: UInt64?
+    package var isDisputed: Bool
+    package var sighting: Sighting?
+
+    private static let fileName = "bucket"
+    private static let head = "cordwood-bucket-mark-1"
+
+    package init(of cluster: StoreID, _ remote: RemoteState, sighting: Sighting?) {
+        (self.cluster, self.sighting) = (cluster, sighting)
+        (token, isDisputed) = (remote.token, remote.isDisputed)
+    }
+
+    /// Reads the file of a data directory; `nil` if it is missing or damaged.
+    package static func read(in path: String, on fileSystem: any FileSystem) throws(Fault)
+        -> BucketMark?
+    {
+        try LineFile(fileName, in: path, on: fileSystem).readLines().flatMap(Self.init(lines:))
+    }
+
+    init?(lines: [Substring]) {
+        guard lines.count >= 4, lines[0] == Self.head, let cluster = StoreID(text: String(lines[1]))
+        else { return nil }
+        (self.cluster, token) = (cluster, UInt64(lines[2], radix: 16))
+        isDisputed = lines[3] == "disputed"
+        guard lines.count == 6, let token = UInt64(lines[4], radix: 16) else { return }
+        sighting = Sighting(token: token, location: String(lines[5]))
+    }
+
+    var lines: [String] {
+        [
+            Self.head, cluster.text, token.map { Hexadecimal.text($0, digits: 16) } ?? "none",
+            isDisputed ? "disputed" : "undisputed",
+        ] + (sighting.map { [Hexadecimal.text($0.token, digits: 16), $0.location] } ?? [])
+    }
+
+    /// The reason why the cluster cannot use a bucket, or `nil` if it can; blocks.
+    package func obstacle(in bucket: any Bucket) -> BucketError? {
+        let folder = ClusterFolder(of: cluster, in: bucket)
+        do throws(BucketError) {
+            if let token { try folder.checkIdentity(token: token) }
+            guard try !folder.claims().isEmpty || isDisputed else { return nil }
+        } catch {
+            return error
+        }
+        return BucketError(
+            .bucket,
+            "another cluster uses or claims the folder of cluster \(cluster.text): see cordwood "
+                + "cluster status")
+    }
+
+    /// Replaces the file.
+    package func write(in directory: DataDirectory) throws(Fault) {
+        try directory.write(lines, to: Self.fileName)
+    }
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ArchiveCore
+import Buckets
+import ClusterCore
+import Records
+import SimulatedDisk
+import Testing
+
+@Suite("The folder of a cluster that another one has claimed")
+struct ClusterFolderTests {
+    private let cluster = ArchiveHarness.cluster
+    private let owner = StoreID(rawValue: 0xaa)
+    private let bucket: SimulatedBucket
+    private let folder: ClusterFolder
+
+    init() throws {
+        bucket = try ArchiveHarness.evicted().bucket
+        folder = ClusterFolder(of: cluster, in: bucket)
+        try folder.writeIdentity(token: 1)
+        try folder.write(ClusterLabel(name: "production", interval: 1000))
+        try writePoint(4)
+    }
+
+    private func writePoint(_ number: UInt64) throws {
+        let name = PointName(number: number, random: 9)
+        try RestorePoint(of: cluster, name: name, time: ArchiveHarness.now).write(to: bucket)
+    }
+
+    @Test("has a label and claims with fixed bytes") func bytes() throws {
+        try folder.add(.init(owner: owner, lastNumber: 4))
+        let claim = "\(cluster.text)/claims/\(owner.text)-00000000000000000004"
+        #expect(bucket[claim] == Array("cordwood-claim-1\n".utf8))
+        #expect(
+            bucket["\(cluster.text)/label"] == Array("cordwood-label-1\nproduction\n1000\n".utf8))
+        for text in ["", "cordwood-label-1\na\n0\n", "cordwood-label-1\n\u{1b}\n1\n"] {
+            #expect(ClusterLabel(Array(text.utf8)) == nil)
+        }
+    }
+
+    @Test("yields until its cluster writes a point or objects") func yielding() throws {
+        #expect(try !folder.yields(to: owner))
+        try folder.add(.init(owner: owner, lastNumber: 4))
+        #expect(try folder.yields(to: owner) && !folder.yields(to: StoreID(rawValue: 0xbb)))
+        try writePoint(5)
+        #expect(try !folder.yields(to: owner))
+        try folder.add(.init(owner: owner, lastNumber: 5))
+        #expect(try folder.yields(to: owner))
+        try folder.keep(for: cluster)
+        #expect(try !folder.yields(to: owner))
+    }
+
+    @Test("is removed only without heirs, and without the objects of other programs")
+    func removal() throws {
+        let foreign = ["notes", "identity-", "claims/notes", "logs/notes"].map {
+            "\(cluster.text)/\($0)"
+        }
+        for key in foreign { bucket[key] = [1] }
+        try folder.add(.init(owner: owner, lastNumber: 4))
+        try ClusterFolder(of: owner, in: bucket).add(heir: cluster)
+        try folder.add(heir: owner)
+        let stored = bucket.keys
+        #expect(try !folder.remove() && bucket.keys == stored)
+        try folder.remove(heir: owner)
+        #expect(try folder.remove() && Set(bucket.keys) == Set(foreign))
+    }
+}

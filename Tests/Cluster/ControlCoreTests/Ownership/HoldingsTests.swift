@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import CommitLog
+import Faults
+import HostCore
+import Records
+import Testing
+
+@testable import ControlCore
+
+@Suite("The offsets that the replicas have")
+struct HoldingsTests {
+    private let log = LogID(topic: TopicID(high: 1, low: 2), partition: 0)
+    private var state = ClusterState()
+
+    init() {
+        state.apply(.server(.found(store: StoreID(rawValue: 1), name: "a")))
+        let partitions = [ReplicaSet(voters: [1])]
+        state.apply(.topic(.create(id: log.topic, name: "a", partitions: partitions, settings: [])))
+    }
+
+    private func holding(start: Int64, localStart: Int64) -> ArchiveHolding {
+        let manifest = ObjectReference(
+            serial: .init(term: Term(1), sequence: 1), cluster: 1, random: 1)
+        let end = LogPosition(index: LogIndex(9), offset: Offset(9))
+        return ArchiveHolding(
+            log: log, leads: false, localStart: Offset(localStart),
+            state: ArchiveState(manifest: manifest, start: Offset(start), end: end, tailEnd: end))
+    }
+
+    @Test("come with a call of fixed bytes") func bytes() {
+        #expect(BucketUseCall.kind.rawValue == 36 && BucketUseCall().encoded.isEmpty)
+        #expect([false, true].map { BucketUseCall.Response(isInUse: $0).encoded } == [[0], [1]])
+    }
+
+    @Test("show what is evicted, and are not guessed for silent replicas") func evicted() throws {
+        let holdings = Holdings([
+            holding(start: 1, localStart: 4), holding(start: 2, localStart: 6),
+        ])
+        #expect(try holdings.evicted(of: state, needsAll: false).map(\.offsets) == [2..<4])
+        #expect(try holdings.evicted(of: state, needsAll: true).map(\.offsets) == [2..<6])
+        #expect(throws: Fault.self) { try Holdings([]).evicted(of: state, needsAll: true) }
+    }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterCore
+import Testing
+
+@testable import HostCore
+
+@Suite("The file that names a server's bucket")
+struct BucketMarkTests {
+    @Test("has fixed lines") func lines() {
+        var state = ClusterState()
+        state.apply(ClusterEvent(.found(token: 0xab)))
+        state.apply(ClusterEvent(.dispute))
+        let mark = BucketMark(
+            of: StoreID(rawValue: 7), state.remote, sighting: .init(token: 1, location: "b/p"))
+        let lines = [
+            "cordwood-bucket-mark-1", "00000000000000000000000000000007", "00000000000000ab",
+            "disputed", "0000000000000001", "b/p",
+        ]
+        #expect(mark.lines == lines && BucketMark(lines: lines.map { $0[...] }) == mark)
+        #expect(BucketMark(lines: lines.dropLast().map { $0[...] })?.sighting == nil)
+        #expect(BucketMark(lines: lines.dropFirst().map { $0[...] }) == nil)
+    }
+}
