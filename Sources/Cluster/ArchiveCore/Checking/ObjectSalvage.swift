@@ -14,6 +14,8 @@ struct ObjectSalvage {
     private static let footerSizes = [1 << 17, 1 << 22, ObjectReference.sizeMax]
     /// The terms by which a restore or a recovery leads the history that it leaves.
     private static let termGap: UInt64 = 1000
+    /// Milliseconds by which a clock can be wrong; stores refuse a larger error.
+    private static let clockErrorMax: Int64 = 86_400_000
 
     private let log: LogID
     private let state: ArchiveState
@@ -115,8 +117,11 @@ struct ObjectSalvage {
             guard extent.first < extent.end, size <= UInt32.max else { return nil }
             var object = entry.object
             object.describe(bytes)
-            // The time of the upload is unknown, and a later one only delays retention.
-            let isDated = extent.maxTimestamp > .none && extent.maxTimestamp <= now
+            // The time of the upload is unknown. Records from the near future may only show that this
+            // clock is behind, and an earlier time would let retention delete them too soon.
+            let isDated =
+                extent.maxTimestamp > .none
+                && extent.maxTimestamp.milliseconds(since: now) <= Self.clockErrorMax
             return Manifest.Row(
                 object: object, size: UInt64(size), first: extent.first, end: extent.end,
                 lastTerm: extent.lastTerm, maxTimestamp: extent.maxTimestamp,

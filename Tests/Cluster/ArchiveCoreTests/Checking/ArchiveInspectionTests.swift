@@ -114,6 +114,17 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
+    @Test("leave the age of the other objects alone, although the clock is behind")
+    func clockBehind() throws {
+        let harness = try ArchiveHarness.evicted()
+        remove(".manifest", ".page", from: harness)
+        let inspection = ArchiveInspection(
+            of: ArchiveHarness.id, try #require(harness.log.retainedArchive),
+            in: [ArchiveHarness.cluster], now: Timestamp(milliseconds: 0))
+        let rows = try inspection.run(harness.bucket).manifest.rows
+        #expect(rows.count > 2 && rows.allSatisfy { $0.newestTime >= $0.maxTimestamp })
+    }
+
     @Test("are not missed before the log start") func deleted() throws {
         let harness = try ArchiveHarness.evicted()
         let row = try harness.segments()[2]
