@@ -182,6 +182,9 @@ package final class RemoteChanges {
             return []
         }
         let attempt = state.remote.attemptCount + 1
+        let earlier = Dictionary(
+            (state.remote.restoration?.seeds ?? []).map { ($0.log, $0.assignment) },
+            uniquingKeysWith: max)
         var seeds: [Restoration.Seed] = []
         for topic in [groups] + source.point.state.topics.filter({ !TopicName.isInternal($0.name) })
         {
@@ -189,10 +192,12 @@ package final class RemoteChanges {
                 let log = LogID(topic: topic.id, partition: UInt32(number))
                 let known = max(
                     Term(topic.initialTerm), context.view.leader(of: log.group)?.term ?? .zero)
+                // The abort of an earlier attempt raises the placement to the assignment of its seed.
+                let last = max(placement.assignment, earlier[log] ?? 0)
                 seeds.append(
                     source.seed(
                         of: log, on: servers[seeds.count % servers.count],
-                        after: topic.id == groups.id ? placement.assignment : 0, known: known,
+                        after: topic.id == groups.id ? last : 0, known: known,
                         attempt: attempt))
             }
         }
