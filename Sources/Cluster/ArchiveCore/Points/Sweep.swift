@@ -3,6 +3,7 @@
 package import Buckets
 package import ClusterCore
 package import CommitLog
+internal import Records
 
 /// Deletes the objects of logs that no kept point needs, and that no later one can name.
 ///
@@ -13,6 +14,8 @@ package struct Sweep: Sendable {
     package struct Bounds: Sendable, Equatable {
         package var lowest: ArchiveState
         var highest: ArchiveState
+        /// The lowest log start, which may have risen since these states were appended.
+        var start: Offset
     }
 
     /// The clusters whose folders are swept: this one, and the ancestors that it has adopted.
@@ -76,7 +79,9 @@ package struct Sweep: Sendable {
             topics.formUnion(point.state.topics.map(\.id) + point.rows.map(\.log.topic))
             for row in point.rows {
                 guard let state = row.state else { continue }
-                var known = bounds[row.log] ?? Bounds(lowest: state, highest: state)
+                var known =
+                    bounds[row.log] ?? Bounds(lowest: state, highest: state, start: row.start)
+                known.start = min(known.start, row.start)
                 if state.manifest.serial < known.lowest.manifest.serial { known.lowest = state }
                 if state.manifest.serial > known.highest.manifest.serial { known.highest = state }
                 bounds[row.log] = known
@@ -105,9 +110,9 @@ package struct Sweep: Sendable {
     /// - Returns: The number of deleted objects; `nil` if the log's objects are kept for that reason.
     package func clean(_ log: LogID, in bucket: any Bucket) throws(BucketError) -> Int? {
         guard let bounds = bounds[log] else { return 0 }
-        guard let lowest = try objects(of: log, bounds.lowest, in: bucket),
+        guard let lowest = try objects(of: log, bounds.lowest, from: bounds.start, in: bucket),
             let highest = bounds.lowest == bounds.highest
-                ? lowest : try objects(of: log, bounds.highest, in: bucket)
+                ? lowest : try objects(of: log, bounds.highest, from: bounds.start, in: bucket)
         else { return nil }
         let listing = try FolderListing(of: log, in: family, of: bucket)
         guard highest.allSatisfy(listing.contains) else { return nil }
@@ -123,15 +128,19 @@ package struct Sweep: Sendable {
         return garbage.count
     }
 
-    /// The objects that a state needs; `nil` if its manifest has a hole.
-    private func objects(of log: LogID, _ state: ArchiveState, in bucket: any Bucket)
+    /// The objects that a state needs; `nil` if its manifest has a hole from a log start on.
+    private func objects(
+        of log: LogID, _ state: ArchiveState, from start: Offset, in bucket: any Bucket
+    )
         throws(BucketError) -> [ObjectReference]?
     {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         let manifest = try archive.manifest()
         var rows: [Manifest.Row] = []
         for row in manifest.rows { rows += try archive.rows(of: row) }
-        guard Manifest(rows: rows).segmentHoles(in: state).isEmpty else { return nil }
+        var retained = state
+        retained.start = max(state.start, start)
+        guard Manifest(rows: rows).segmentHoles(in: retained).isEmpty else { return nil }
         return [state.manifest]
             + (manifest.rows.filter(\.isPage) + rows + manifest.tail).map(\.object)
     }

@@ -35,10 +35,13 @@ struct SweepTests {
         }
     }
 
-    private mutating func keep(_ archive: ArchiveState, as number: UInt64) throws {
+    private mutating func keep(_ archive: ArchiveState, as number: UInt64, start: Offset = .zero)
+        throws
+    {
         var point = RestorePoint(
             of: cluster, name: PointName(number: number, random: 9), time: ArchiveHarness.now)
         point.partitions = [PointRow(log: id, state: archive, term: Term(1))]
+        point.partitions[0].start = start
         try point.write(to: bucket)
         state.apply(ClusterEvent(.announce(number: number)))
         state.apply(ClusterEvent(.keep(point.summary, countMax: 2)))
@@ -61,6 +64,24 @@ struct SweepTests {
             keys.insert(ObjectKeys.key(of: $0, $1, in: id))
         }
         return keys
+    }
+
+    @Test("deletes nothing beside a hole, until its records are given up in all kept points")
+    mutating func hole() throws {
+        try harness.fill(30)
+        try harness.tier()
+        for key in bucket.keys where !key.hasSuffix(".tail") { bucket[key] = nil }
+        let plan = try #require(harness.log.planMending(withTail: true, now: ArchiveHarness.now))
+        let mended = try #require(try harness.run(plan, for: .mending(harness.inspection())))
+        #expect(harness.log.logStartOffset < harness.log.localStart)
+        let logs = folder.keys.folder(of: id)
+        let stored = bucket.keys.count { $0.hasPrefix(logs) }
+        for number in 5...8 as ClosedRange<UInt64> {
+            try keep(mended, as: number, start: number < 7 ? .zero : harness.log.localStart)
+            guard number > 5 else { continue }
+            try sweep()
+            #expect((bucket.keys.count { $0.hasPrefix(logs) } < stored) == (number == 8))
+        }
     }
 
     @Test("keeps exactly the objects of the lowest manifest, later ones, and foreign keys")
